@@ -3,13 +3,19 @@
 
 import errno
 import json
+import os
 import re
+import shutil
+import signal
 import socket
 import unittest
 
-from project import docker, inspect, until
-from test_habits import PAGE, Shop, manual
-from test_release import Slow, SlowAgent, Visitors, WithAgent  # noqa: F401 (unittest runs the first two)
+import imports  # noqa: F401
+import manual
+from compose_shop import PAGE, Shop
+from harness import until
+from project import COMPOSE, PATIENCE_S, docker, inspect
+from release_case import NAME, Release, Visitors, WithAgent, volume_at
 
 NETWORKS = r"""
 networks:
@@ -187,7 +193,8 @@ class Recipe(unittest.TestCase):
 
         self.assertIn("TOKEN_MISSING", shop.shell("env -u QVT_TOKEN_FILE ./qvtctl policy delete shop", None))
         self.assertNotIn("warning", self.release(shop, "2"))
-        until(lambda: len(shop.shell("./qvtctl silo list --status active -o name").split()) == 1, "the old silo leaves")
+        until(lambda: len(shop.shell("./qvtctl silo list --status active -o name").split()) == 1,
+              PATIENCE_S, "the old silo leaves")
         self.assertNotRegex(shop.compose("logs qvt-proxy qvt-agent"), "PERMISSION_DENIED|NOT_ALLOWED")
 
 
@@ -301,7 +308,204 @@ class Advice(WithAgent):
 
         output = self.release()
         self.assertIn("has not passed Docker's health check", output)
-        until(lambda: '"Output": "6789' in self.follow(output, "docker inspect"), "the output of the check")
+        until(lambda: '"Output": "6789' in self.follow(output, "docker inspect"), PATIENCE_S, "the output of the check")
+
+
+class Slow(Release):
+    def test_scales_standbys_reverts_and_builds_that_do_not_start(self):
+        self.start_shop()
+        with Visitors(self.proxy) as answers:
+            self.assertIn("is current", self.release(0, "stop_grace", "scale: 2\n    stop_grace"))
+            first = self.containers()
+            self.assertEqual(2, len(first))
+            self.assertIn("ValueError", self.release(21, "QVT_SERVICE:", "PORT: x\n      QVT_SERVICE:"))
+            self.assertIn("has not come up", self.release(1, "PORT: x", "PORT: 9999", "--start-timeout 10s"))
+            self.release(22, "PORT: 9999", "OTHER: x", "--for 0")
+            self.assertIn("standby", self.release(0, "scale: 2", "scale: 1", "--keep"))
+            self.assertEqual(1, len(self.containers() ^ first))
+        self.assertEqual({"1"}, set(answers))
+
+        # A revert ends the pins, so it would log visitors out.
+        self.assertIn("takes no steps", self.release(0, "OTHER: x", ""))
+        self.assertLess(self.containers(), first)
+        with Visitors(self.proxy) as answers:
+            self.build_image(1, "rebuilt")
+            self.release(0, "", "")
+        self.assertEqual({"1", "rebuilt"}, set(answers))
+
+    def test_a_container_that_is_ending_starts_again_and_one_that_hangs_is_killed(self):
+        self.start_shop()
+        first = self.containers()
+        docker("kill", "--signal", "TERM", *first)
+        until(lambda: "DRAINING" in self.shell("./qvtctl silo list"), PATIENCE_S, "the drain")
+        self.release(0, "", "")
+        until(lambda: Visitors(self.proxy).visit() == "1", PATIENCE_S, "a visit")
+        self.shell("./qvtctl policy set shop --steps 50%:1h,100%")
+        with Visitors(self.proxy):
+            self.release(21, "QVT_SERVICE:", "BROKEN: x\n      DEAF: x\n      QVT_SERVICE:")
+        self.assertEqual(first, self.containers())
+
+    def test_files_that_cannot_work_and_containers_from_a_plain_up(self):
+        self.start = self.start.replace("./qvtctl release compose shop", f"{' '.join(COMPOSE)} up -d shop; echo is current")
+        self.start_shop()
+        text, first = self.file.read_text(), self.containers()
+        for line, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes"),
+                            ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network")):
+            self.assertIn(error, self.release(2, "stop_grace_period: 31m", line))
+            self.file.write_text(text)
+        self.assertIn("without a value", self.release(2, "QVT_BUILD:", "QVT_BUILD: fixed"))
+        self.shell("./qvtctl release compose shops", 3)
+        with Visitors(self.proxy) as answers:
+            self.release(0, "QVT_BUILD: fixed", "QVT_BUILD:")
+        self.assertEqual(({"1"}, set()), (set(answers), first & self.containers()))
+
+    def test_a_migration_runs_first_and_an_anonymous_volume_is_named(self):
+        self.file.write_text(self.file.read_text().replace('qvtctl:ro"', 'qvtctl:ro", /uploads'))
+        self.start_shop()
+        first = self.containers()
+        volume = volume_at(*first, "/uploads")
+        migration = ("    labels: {revision: two}\n    depends_on: {migrate: {condition: service_completed_successfully}}\n"
+                     f"  migrate: {{image: '{NAME}:2', command: ls /missing, profiles: [released]}}\n  proxy:")
+        self.assertRegex(self.release(1, "  proxy:", migration), r"(?s)\| ls: .*migrate has failed with the exit code 2")
+        self.assertEqual(first, self.containers())
+
+        self.assertRegex(self.release(0, "/missing", "/"), f"(?s)running the migration.*warning: .*/uploads.*{volume}")
+        docker("volume", "rm", volume)
+        self.assertNotIn("migration", self.release(0, "", ""))
+
+
+class SlowAgent(WithAgent):
+    def test_a_revert_runs_no_migration_and_scales_stay(self):
+        project = self.project
+        self.add_to_shop("deploy: {replicas: 2}")
+        project.replace("build: image", "build: image\n  image: ${COMPOSE_PROJECT_NAME}-shop")
+        project.replace("  db:\n", "  idle: {<<: *app, command: /app worker}\n  other: {<<: *app, command: /app db}\n  db:\n")
+        project.shell("echo QVT_AGENT_FLAGS=other:8080 >>qvt.env")
+        self.build(1)
+        self.start()
+        project.shell("docker compose up -d --no-deps --scale worker=2 worker; docker compose stop idle db")
+        untouched = project.containers("idle other db")
+
+        with Visitors(self.proxy) as answers:
+            self.build(2)
+            output = self.release()
+            self.assertIn("starting the dependency db", output)
+            self.assertNotIn("bypass", output)
+            self.assertIn("migrate 2", self.take_events("worker 2", "worker 2"))
+            released = project.containers()
+            project.compose("up -d --scale worker=2 shop worker")
+            self.assertEqual((released, 4), (project.containers(), len(project.containers("shop worker"))))
+
+            self.build(1)
+            project.replace("replicas: 2", "replicas: 1")
+            self.assertIn("takes no steps", self.release())
+            self.assertNotIn("migrate 1", self.take_events("worker 1", "worker 1"))
+        self.assertEqual(({"1", "2"}, 1), (set(answers), len(project.containers("shop"))))
+        self.assertEqual(untouched, project.containers("idle other db"))
+
+    def test_optional_and_hanging_migrations_and_changed_configs(self):
+        project = self.project
+        project.replace("{db: {", "{seed: {condition: service_completed_successfully, required: false}, db: {")
+        project.replace("  db:\n", "  seed: {<<: *app, command: sh -c '/app seed; false', profiles: [seed]}\n  db:\n")
+        project.replace("{environment: PASSWORD}", "{file: .env}")
+        self.add_to_shop("environment: {STOP_TIME: 12}", "stop_grace_period: 1m")
+        self.start()
+        self.assertNotIn("has changed", self.release())
+        project.replace("hello", "welcome")
+        project.replace("hunter2", "hunter3", ".env")
+        self.assertRegex(self.release(), "(?s)config greeting has changed.*secret password has changed.*change a label")
+
+        self.add_to_shop("labels: {revision: two}")
+        project.write("journal/hang", "")
+        self.assertRegex(self.release(1, "--start-timeout 10s"), "(?s)leaving out seed.*migrate has not ended")
+        release = self.begin_release("runs already")
+        project.shell("rm journal/hang")
+        self.end_release(release, 0)
+        self.assertEqual(["migrate 1", "shop 1", "shop stops 1"], self.take_events())
+
+        self.build(2)
+        project.environment["COMPOSE_PROFILES"] = "seed"
+        project.compose("kill shop")
+        self.assertIn("warning: the migration seed has failed", self.release())
+        self.assertEqual(["seed 2", "migrate 2", "shop 2", "worker stops 1", "worker 2"], self.take_events("worker 2"))
+
+    def test_a_plain_up_leaves_a_way_back_and_workers_get_no_untried_image(self):
+        project = self.project
+        self.start("0%:approval,100%:1s")
+        self.build(2)
+        project.compose("up -d")
+        self.await_version("2")
+
+        self.build(3)
+        with Visitors(self.proxy) as answers:
+            release = self.begin_release("approv")
+            project.shell("./qvtctl rollout rollback shop")
+            self.end_release(release, 21)
+        self.assertEqual({"2"}, set(answers))
+
+        workers = project.containers("worker")
+        self.build(4)
+        release = self.begin_release("approv")
+        self.build(5)
+        project.shell("./qvtctl rollout approve shop")
+        self.assertIn("changed during the release", self.end_release(release, 1))
+        self.assertEqual(workers, project.containers("worker"))
+
+    def test_builds_that_do_not_start_leave_no_container(self):
+        project = self.project
+        self.start("0%:approval,100%:1s")
+        project.write("compose.override.yaml", "services: {shop: {command: sleep 1000, init: true}}")
+        project.shell("docker compose up -d; rm compose.override.yaml")
+        until(lambda: "RUNNING" in project.shell("./qvtctl rollout list"), PATIENCE_S, "the rollout")
+        self.assertIn("rejecting build", self.release())
+        self.await_version("1")
+
+        good = project.containers("shop")
+        self.add_to_shop("post_start: [{command: 'false'}]")
+        self.assertIn("no new container of shop is left", self.release(1))
+        self.assertEqual((1, good), (len(good), project.containers("shop")))
+
+    def test_a_release_ends_without_its_agent_and_the_next_run_finishes_it(self):
+        project = self.project
+        self.start("0%:approval,100%:1s")
+        self.build(2)
+        with Visitors(self.proxy) as answers:
+            release = self.begin_release("approv")
+            project.compose("kill qvt-agent")
+            self.assertIn("qvt-agent does not run", self.end_release(release, 1))
+        self.assertEqual({"1"}, set(answers))
+
+        project.compose("up -d --no-deps qvt-agent")
+        release = self.begin_release("approv")
+        project.shell("./qvtctl rollout approve shop")
+        self.end_release(release, 0)
+        self.assertEqual(["migrate 2", "shop 2", "shop stops 1", "worker stops 1", "worker 2"], self.take_events("worker 2"))
+
+    def test_ctrl_c_leaves_no_sample_behind(self):
+        """A script before the real docker sends the signal, just when the sample exists."""
+        project = self.project
+        self.start()
+        project.replace("USER root", "USER root\nVOLUME /new", "image/Dockerfile")
+        self.build(2)
+        self.assertIn("  shop-new: {}\n", self.release(2))
+
+        before, real = project.containers(), shutil.which("docker")
+        project.write("docker", f"""#!/bin/bash
+{real} "$@" || exit
+if [[ $* = *--no-start* ]]; then
+    {real} inspect -f '{{{{range .Mounts}}}}{{{{.Name}}}}{{{{end}}}}' {project.name}-shop-2 >volume
+    kill -INT -- -$PPID
+fi
+""")
+        project.shell("chmod +x docker")
+        project.environment["PATH"] = f"{project.folder}:{os.environ['PATH']}"
+        # A shell may have told this test to ignore the signal, and the release would inherit that.
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        self.end_release(self.begin_release("interrupted"), -signal.SIGINT)
+
+        volume = project.shell("cat volume")
+        self.assertEqual((before, 64), (project.containers(), len(volume)))
+        self.assertNotIn(volume, docker("volume", "ls").stdout)
 
 
 if __name__ == "__main__":

@@ -14,11 +14,11 @@ from pathlib import Path
 
 import yaml
 
+from imports import harness
 from control_plane import PROGRAMS
-from kubernetes_light import PATIENCE_S, ControlPlane, harness
-from kubernetes_rollout_test import PAGE, block, manifests
-
-from redis_harness import RedisServer, documented_user  # kubernetes_light has put its folder on the path
+from kubernetes_case import PAGE, block, manifests
+from kubernetes_light import PATIENCE_S, ControlPlane
+from redis_harness import RedisServer, documented_user
 
 CHART = harness.ROOT / "kubernetes/chart"
 CORE = "/api/v1/namespaces/qvt"
@@ -237,8 +237,9 @@ class Releases(harness.TestCase):
 
     def qvtctl(self, tracker, *words, token=True):
         more = [f"--token-file={self.secrets}/ops.token"] if token else []
-        return run(harness.BIN_DIR / "qvtctl", *words, f"--endpoint={tracker.grpc}", f"--tls-ca={self.secrets}/ca.crt",
-                   "--tls-server-name=qvtd-stable.qvt.svc.cluster.local", f"--timeout={PATIENCE_S}s", *more)
+        flags = [f"--tls-ca={self.secrets}/ca.crt", "--tls-server-name=qvtd-stable.qvt.svc.cluster.local",
+                 f"--timeout={PATIENCE_S}s", *more]
+        return harness.qvtctl(*words, *flags, server=tracker, check=True, timeout_s=None).stdout
 
     def write(self, tracker):
         self.assertRaisesRegex(AssertionError, "UNAUTHENTICATED", self.qvtctl, tracker, "status", token=False)

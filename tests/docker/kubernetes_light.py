@@ -14,7 +14,6 @@ import os
 import signal
 import ssl
 import subprocess
-import sys
 import threading
 import time
 import urllib.request
@@ -22,11 +21,8 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from imports import harness
 from control_plane import PROGRAMS, make_certificate, pod_variables
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
-
-import harness  # noqa: E402
 
 PATIENCE_S = 300
 TYPE, VERSION = "OrderActor", "1.0.0"
@@ -207,8 +203,7 @@ class Kubelet:
         self.shell(f"kubectl config set-context test --namespace={self.namespace}")
 
     def qvtctl(self, *words):
-        done = subprocess.run(["qvtctl", *words, "--timeout=60s", "--output=json"], env=self.environment, capture_output=True)
-        assert done.returncode == 0, done
+        done = harness.qvtctl(*words, "--timeout=60s", "--output=json", check=True, timeout_s=None, env=self.environment)
         return json.loads(done.stdout)
 
     def ask_tracker(self, path, body=None):
@@ -226,7 +221,7 @@ class Kubelet:
         job = Job(commands, self.environment, self.folder / f"job-{next(self.numbers)}.log")
         try:
             yield job
-            self.until(lambda: job.poll() is not None, commands)
+            self.sync_until(lambda: job.poll() is not None, commands)
             assert job.returncode == code, f"the job ended with {job.returncode}"
         except AssertionError as error:
             raise AssertionError(f"{error}\n--- {commands}\n{job.log.read_text()}") from error
@@ -275,7 +270,7 @@ class Kubelet:
         if self.pods and time.monotonic() > self.reported_at + REPORT_S:
             self.report_calls()
 
-    def until(self, condition, what):
+    def sync_until(self, condition, what):
         try:
             return harness.until(lambda: self.sync() or condition(), PATIENCE_S, what)
         except AssertionError as error:

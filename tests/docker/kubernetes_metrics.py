@@ -11,7 +11,8 @@ import urllib.parse
 import urllib.request
 from collections import Counter
 
-from kubernetes_light import PATIENCE_S, HttpsServer, harness
+from imports import harness
+from kubernetes_light import PATIENCE_S, HttpsServer
 
 GROUPS = ("metrics.k8s.io", "external.metrics.k8s.io")
 IDLE_CORES = 0.005

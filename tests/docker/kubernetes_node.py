@@ -13,8 +13,10 @@ import ssl
 import time
 from pathlib import Path
 
+import imports  # noqa: F401
 from control_plane import PROGRAMS, make_certificate, pod_variables
-from project import BASE, ROOT, TAG, docker, inspect, until
+from harness import until
+from project import BASE, PATIENCE_S, ROOT, TAG, docker, inspect
 
 NAME = f"qvt-test-{os.getpid()}"
 NETWORK = "172.16.80"  # Docker gives 172.17 to 172.31 to the networks of other tests
@@ -156,7 +158,7 @@ class Node:
                "--network-alias=kubernetes.default.svc", f"--volume={PROGRAMS.resolve()}:/usr/local:ro",
                f"--volume={self.folder}:/control", f"--volume={ROOT}:/source:ro", "--workdir=/source",
                BASE, "bash", "tests/docker/control_plane.sh", "/control", "0.0.0.0", 6443, 2379, 2380)
-        until(lambda: (self.folder / "ready").exists(), "the API server")
+        until(lambda: (self.folder / "ready").exists(), PATIENCE_S, "the API server")
 
     def close(self):
         docker("rm", "--force", "--volumes", f"{NAME}-control", *(pod.id for pod in self.pods.values()), check=False)
@@ -180,8 +182,8 @@ class Node:
             elif self.pods[uid].state == "starting" and self.pods[uid].passes("readinessProbe"):
                 self.pods[uid].report_ready()
 
-    def until(self, condition, what):
-        return until(lambda: self.sync() or condition(), what)
+    def sync_until(self, condition, what):
+        return until(lambda: self.sync() or condition(), PATIENCE_S, what)
 
     def ready(self, app):
         return [pod for pod in self.pods.values() if pod.state == "ready" and pod.labels["app"] == app]

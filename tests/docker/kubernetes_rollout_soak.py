@@ -12,10 +12,11 @@ from collections import Counter
 
 import yaml
 
-from kubernetes_light import BROKEN, harness
+from imports import harness
+from kubernetes_case import LONG, NEW, NEXT, OLD, QUICK, RELEASE, Case, block, command, manifests, replace
+from kubernetes_case import setUpModule  # noqa: F401 (unittest calls it)
+from kubernetes_light import BROKEN
 from kubernetes_metrics import Metrics
-from kubernetes_rollout_test import LONG, NEW, NEXT, OLD, QUICK, RELEASE, Case, block, command, manifests, replace
-from kubernetes_rollout_test import setUpModule  # noqa: F401
 
 AT_HALF = "5%:1s,50%:approval,100%:1s"
 AT_THE_END = "5%:1s,50%:1s,100%:approval"
@@ -33,7 +34,7 @@ class LongCase(Case):
 
     def expect_share(self, share):
         self.expect(self.pods_at(share))
-        self.kubelet.until(lambda: self.share(lambda pod: pod.tag == NEW) == share, f"the share {share}")
+        self.kubelet.sync_until(lambda: self.share(lambda pod: pod.tag == NEW) == share, f"the share {share}")
 
     def begin_until(self, steps, share):
         self.begin(steps)
@@ -48,7 +49,7 @@ class LongCase(Case):
             status = self.get("policy", "poddisruptionbudgets/orders")["status"]
             return (status["currentHealthy"], status["disruptionsAllowed"]) == (healthy, allowed)
 
-        self.kubelet.until(fits, f"a budget with {healthy} healthy pods that allows {allowed}")
+        self.kubelet.sync_until(fits, f"a budget with {healthy} healthy pods that allows {allowed}")
 
 
 class Stories:
@@ -233,7 +234,7 @@ class PausedWithOneExtraPod(LongCase):
             slices = self.get("discovery.k8s.io", "endpointslices")["items"]
             return sum(endpoint["conditions"]["ready"] for each in slices for endpoint in each["endpoints"])
 
-        self.kubelet.until(lambda: published() == 17, "a Service with the held pods")
+        self.kubelet.sync_until(lambda: published() == 17, "a Service with the held pods")
         self.shell(f"{DRAIN} {self.kubelet.find(*OLD_READY)[0].node} --disable-eviction")
         self.expect(pods)
         self.shell("""kubectl patch deployment/orders -p '{"spec": {"progressDeadlineSeconds": 1}}'""")
@@ -299,7 +300,7 @@ class StatefulSet(LongCase):
             found = self.get("apps", "statefulsets/orders")
             return found["status"]["observedGeneration"] == found["metadata"]["generation"]
 
-        self.kubelet.until(has_seen_the_undo, "the controller")
+        self.kubelet.sync_until(has_seen_the_undo, "the controller")
         self.kubelet.sync()
         self.assertEqual(self.kubelet.count(), {OLD_READY: 5, NEW_HELD: 5})
         self.shell(block("sh", "kubectl delete"))
@@ -319,7 +320,7 @@ class Release(LongCase):
         self.assertEqual(self.deployed()["image"], f"shop/orders:{tag}")
 
     def expect_text(self, job, text):
-        self.kubelet.until(lambda: text in job.log.read_text() or job.poll() is not None, text)
+        self.kubelet.sync_until(lambda: text in job.log.read_text() or job.poll() is not None, text)
         self.assertIsNone(job.poll())
 
     def test_the_second_bad_build_in_a_row_goes_back_to_the_good_one(self):
@@ -524,8 +525,8 @@ class Autoscaled(LongCase):
         self.metrics.register()
         (trigger,) = yaml.safe_load(block("yaml", "type: prometheus"))
         query = replace(trigger["metadata"]["query"], "shop", self.kubelet.namespace)
-        self.kubelet.until(lambda: self.metrics.cpu_seconds and abs(sum(self.metrics.query(query)) - self.load_cores) < 0.1,
-                           "the load in the query for KEDA")
+        self.kubelet.sync_until(lambda: self.metrics.cpu_seconds and abs(sum(self.metrics.query(query)) - self.load_cores) < 0.1,
+                                "the load in the query for KEDA")
 
         autoscaler = yaml.safe_load(block("yaml", "# autoscaler.yaml"))
         if self.other_metric:
@@ -540,7 +541,7 @@ class Autoscaled(LongCase):
     def sizes(self, rounds=rounds):
         """The values that `replicas` has in the next rounds of the autoscaler."""
         seen, end = set(), self.metrics.answers + rounds
-        self.kubelet.until(lambda: seen.add(self.size()) or self.metrics.answers >= end, "the autoscaler's rounds")
+        self.kubelet.sync_until(lambda: seen.add(self.size()) or self.metrics.answers >= end, "the autoscaler's rounds")
         return seen
 
     def size(self):
@@ -554,7 +555,7 @@ class Autoscaled(LongCase):
     def deploy_until(self, steps, share):
         self.set_steps(steps)
         self.deploy(NEW)
-        self.kubelet.until(lambda: self.share(lambda pod: pod.tag == NEW) == share, f"the share {share}")
+        self.kubelet.sync_until(lambda: self.share(lambda pod: pod.tag == NEW) == share, f"the share {share}")
 
     def roll_back(self):
         """The rejected pods stay, as with Argo CD or Flux."""
@@ -566,7 +567,7 @@ class Autoscaled(LongCase):
         """Afterwards the builds with these tags serve, each with one of these numbers of pods."""
         self.metrics.load_cores *= 2
         self.assertLessEqual(max(self.sizes()), max(sizes))
-        self.kubelet.until(lambda: self.serving() == dict.fromkeys(tags, self.size()), "the pods that serve")
+        self.kubelet.sync_until(lambda: self.serving() == dict.fromkeys(tags, self.size()), "the pods that serve")
         print(f"{dict(self.serving())} serve ... ", end="", flush=True)
         self.assertIn(self.size(), sizes)
 

@@ -10,6 +10,7 @@ import ssl
 import tempfile
 import unittest
 
+from imports import harness
 from kubernetes_node import IN_NETWORK, Node
 from project import ROOT, TAG, docker, run
 
@@ -47,15 +48,15 @@ class Kubernetes(unittest.TestCase):
                 print(f"--- {pod.name}, {pod.state}\n{pod.log()[-1500:]}")
 
     def qvtctl(self, *words, check=True):
-        return run(self.program, *words, "--endpoint=qvtd.qvt.svc:7070", "--tls-ca=/secrets/ca.crt",
-                   "--token-file=/secrets/ops.token", "--timeout=60s", "--output=json", check=check).stdout
+        flags = ["--endpoint=qvtd.qvt.svc:7070", "--tls-ca=/secrets/ca.crt", "--token-file=/secrets/ops.token", "--timeout=60s"]
+        return harness.qvtctl(*words, *flags, "--output=json", check=check, timeout_s=None, program=self.program).stdout
 
     def living(self):
         silos = json.loads(self.qvtctl("silo", "list"))["silos"]
         return {silo["siloId"]: silo["address"] for silo in silos if silo["status"] == "SILO_STATUS_ACTIVE"}
 
     def wait_for(self, app, count):
-        self.node.until(lambda: len(self.node.ready(app)) == count, f"{count} ready pods of {app}")
+        self.node.sync_until(lambda: len(self.node.ready(app)) == count, f"{count} ready pods of {app}")
         return self.node.ready(app)
 
     def replace_secrets(self, *names):
@@ -81,8 +82,8 @@ class Kubernetes(unittest.TestCase):
         self.replace_secrets("orders.token", "orders.lines")
         renewed = (self.secrets / "tls.crt").read_text()
         for pod in self.node.ready("qvtd"):
-            self.node.until(lambda: ssl.get_server_certificate((pod.address, 7080)) == renewed, "the new certificate")
-            self.node.until(lambda: "credentials read again" in pod.log(), "the new credentials")
+            self.node.sync_until(lambda: ssl.get_server_certificate((pod.address, 7080)) == renewed, "the new certificate")
+            self.node.sync_until(lambda: "credentials read again" in pod.log(), "the new credentials")
         for pod in self.node.ready("orders"):  # not with the probe, which would remember its last success
             docker("exec", pod.id, "qvtctl", "silo", "ready", pod.name, "--timeout=60s")
 
@@ -100,7 +101,7 @@ class Kubernetes(unittest.TestCase):
         def cost(pod):
             return int(self.node.objects["Pod", "shop", pod.name]["metadata"].get("annotations", {}).get(COST, 0))
 
-        self.node.until(lambda: cost(drained) < cost(cordoned) < min(map(cost, others)), "the costs")
+        self.node.sync_until(lambda: cost(drained) < cost(cordoned) < min(map(cost, others)), "the costs")
         for left in ([cordoned, *others], others):
             drained.kubectl("scale", "deployment/orders", f"--replicas={len(left)}")
             self.assertEqual(self.wait_for("orders", len(left)), left)
@@ -111,7 +112,7 @@ class Kubernetes(unittest.TestCase):
         for app, count in {"qvtd": 3, "orders": 2}.items():
             first, second, *_ = self.node.ready(app)
             budget = ("PodDisruptionBudget", first.namespace, app)
-            self.node.until(lambda: self.node.objects[budget]["status"]["disruptionsAllowed"] == 1, "the budget")
+            self.node.sync_until(lambda: self.node.objects[budget]["status"]["disruptionsAllowed"] == 1, "the budget")
             first.evict()
             self.assertRaisesRegex(AssertionError, "disruption budget", second.evict)
             self.assertNotIn(first, self.wait_for(app, count))
@@ -122,7 +123,7 @@ class Kubernetes(unittest.TestCase):
         self.replace_secrets("redis.password")
         self.node.ready("redis")[0].evict()
         self.wait_for("redis", 1)
-        written = self.node.until(lambda: self.qvtctl("policy", "set", "--mode=minor", check=False), "a write")
+        written = self.node.sync_until(lambda: self.qvtctl("policy", "set", "--mode=minor", check=False), "a write")
         self.assertEqual(json.loads(written)["position"]["storeId"], before)
 
     def test_7_costs_follow_the_order_of_drains(self):

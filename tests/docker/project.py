@@ -15,6 +15,7 @@ TAG = os.environ.get("QVT_TAG", "latest")
 VERSION = os.environ["QVT_VERSION"]
 BASE = os.environ["QVT_BASE"]
 STORE_NET = "172.16.79"  # Docker gives 172.17 to 172.31 to the networks of other tests
+PATIENCE_S = 180
 
 
 def run(*command, check=True, **more):
@@ -142,7 +143,7 @@ def port_variables(files):
     return {word.split(":-")[0] for word in text.split("${")[1:] if "_PORT" in word.split(":-")[0]}
 
 
-def until(condition, what, timeout_s=180):
+def until(condition, what, timeout_s=PATIENCE_S):
     """For what nobody is told of: asks again until it is so."""
     deadline = time.monotonic() + timeout_s
     while True:

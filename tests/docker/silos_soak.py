@@ -7,18 +7,16 @@ The caller's own log says which calls were answered. `./dev soak compose` runs t
 import re
 import shutil
 import subprocess
-import sys
 import time
 import unittest
 from pathlib import Path
 
-import test_silos
-from project import ROOT, docker, until
-from test_silos import PAGE, RELEASE, Recipe, manual, page_section
-
-sys.path.insert(0, str(ROOT / "examples/actors"))
-
-import journal  # noqa: E402
+import imports  # noqa: F401
+import journal
+import manual
+from harness import until
+from project import PATIENCE_S, ROOT, docker
+from silos_case import PAGE, RELEASE, PageStory, Recipe, page_section
 
 COUNTERS = 100
 REDIS_FILE = manual.block(PAGE, "yaml", "redis-server")
@@ -31,7 +29,7 @@ def release_command(version):
             f"echo ORDERS_VERSION={version} >.env && {RELEASE}")
 
 
-class PageOnRedisWithoutCMake(test_silos.Page):
+class PageOnRedisWithoutCMake(PageStory, Recipe):
     def adapt_project(self):
         self.write("compose.override.yaml", REDIS_FILE)
         cmake = re.search("RUN cmake.*", (self.orders / "Dockerfile").read_text())[0]
@@ -134,7 +132,8 @@ class Homes(Recipe):
 
     def wait_for_all_counters(self):
         earlier = len(self.acknowledgements())
-        until(lambda: len({actor for *_, actor in self.acknowledgements()[earlier:]}) == COUNTERS, "answers of all counters")
+        until(lambda: len({actor for *_, actor in self.acknowledgements()[earlier:]}) == COUNTERS,
+              PATIENCE_S, "answers of all counters")
 
     def interrupt(self, command):
         """Each silo must save all its actors. All counters must answer within a minute of the command's start."""

@@ -3,8 +3,10 @@
 
 import unittest
 
+import imports  # noqa: F401
 import project
-from project import until
+from harness import until
+from project import PATIENCE_S
 
 ROLLED_BACK = 21
 
@@ -23,7 +25,7 @@ class AnyProgram(project.TestCase):
         self.assertEqual(exit_code, done.returncode, self.project.execute("router", "qvtctl", "status").stdout)
 
     def test_good_build_replaces_the_old_one_and_bad_one_is_rolled_back(self):
-        until(self.answers, "requests")
+        until(self.answers, PATIENCE_S, "requests")
         self.release("v2", 0)
         self.project.compose("stop", "v1")
         for container in self.project.compose("ps", "-a", "-q", "v1").stdout.split():
@@ -36,11 +38,11 @@ class AnyProgram(project.TestCase):
             return self.project.execute("router", "curl", "-sf", address, check=False).returncode == 0
 
         self.project.compose("up", "-d", "--no-build", "site")
-        until(lambda: answers("site:8080"), "the site runs")
+        until(lambda: answers("site:8080"), PATIENCE_S, "the site runs")
         self.project.compose("stop", "qvtd")
         self.addCleanup(self.project.compose, "start", "qvtd")
         self.project.compose("up", "-d", "--no-build", "site-router")
-        until(lambda: self.project.health("site-router") == "healthy", "the proxy is ready")
+        until(lambda: self.project.health("site-router") == "healthy", PATIENCE_S, "the proxy is ready")
         self.assertTrue(answers("site-router:8000"))
 
 

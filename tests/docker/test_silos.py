@@ -1,26 +1,14 @@
 #!/usr/bin/python3
 """C silos in containers: the Compose file of examples/orders, and the commands of docs/tasks/compose-silos.md."""
 
-import os
 import re
-import shlex
-import sys
 import unittest
-from pathlib import Path
 
+import imports  # noqa: F401
 import project
-from project import BASE, ROOT, TAG, docker, until
-
-sys.path.insert(0, str(ROOT / "tests/support"))
-
-import manual  # noqa: E402
-
-PAGE = manual.read("tasks/compose-silos.md")
-RELEASE = "./qvtctl release compose orders"
-
-
-def page_section(heading):
-    return manual.section(PAGE, heading).split("\n## ")[0]
+from harness import until
+from project import PATIENCE_S, ROOT, docker
+from silos_case import RELEASE, PageStory, Recipe
 
 
 class Example(project.TestCase):
@@ -32,90 +20,11 @@ class Example(project.TestCase):
 
         host_names = {container[:12] for container in self.project.container("orders").split()}
         self.assertEqual(3, len(host_names))
-        until(lambda: answering_silos() == host_names, "answers of all silos")
+        until(lambda: answering_silos() == host_names, PATIENCE_S, "answers of all silos")
 
 
-class Recipe(manual.Reader):
-    """Has the page's project, with a name, images and ports of its own. docker/run.sh has done the page's first step."""
-
-    patience_s = 300
-    compose = " ".join(project.COMPOSE)
-
-    def setUp(self):
-        self.name = f"qvt-test-{os.urandom(4).hex()}"
-        super().setUp()
-        self.orders = Path(self.folder, "orders")
-        self.link_repository()
-
-        self.succeed(f"export COMPOSE_PROJECT_NAME={self.name}")
-        for name in os.environ.keys() & {"PATH", "DOCKER_HOST", "DOCKER_CONFIG", "http_proxy"}:
-            self.succeed(f"export {name}={shlex.quote(os.environ[name])}")
-
-        copy, *others = (command for command, _ in manual.commands(page_section("2. Make a project")))
-        self.succeed(copy)
-        self.write("Dockerfile", (self.orders / "Dockerfile").read_text())
-        self.write("compose.yaml", manual.block(PAGE, "yaml", "profiles"))
-        self.write(".env", "ORDERS_VERSION=1.0.0")
-        self.addCleanup(self.remove_project)
-
-        self.adapt_project()
-        for command in others:
-            self.succeed(command)
-
-    def adapt_project(self):
-        """A subclass changes the project's files here, before the first image is built."""
-
-    def remove_project(self):
-        project.run(*project.COMPOSE, "-p", self.name, "--profile", "released", "down", "-v", "--timeout", "0",
-                    cwd=self.orders)
-        for image in docker("images", "--format", "{{.Repository}}:{{.Tag}}", self.name).stdout.split():
-            docker("rmi", "--no-prune", image)
-
-    def localize(self, text):
-        """The ports inside of containers stay as they are."""
-        for old, new in (("docker compose", self.compose), ("docker build", "docker build -q --build-arg http_proxy"),
-                         (r"orders:(?=[\d$])", f"{self.name}:"), (":latest", f":{TAG}"), ("debian:bookworm-slim", BASE),
-                         ("redis:7", f"qvt-redis:{TAG}")):
-            text = re.sub(old, new, text)
-        return re.sub(r"(?<=127\.0\.0\.1:|localhost:)70[78]0\b", lambda port: self.free_port(port[0]), text)
-
-    def write(self, name, text):
-        (self.orders / name).write_text(self.localize(text))
-
-    def replace(self, name, old, new):
-        text = (self.orders / name).read_text()
-        self.assertIn(old, text, name)
-        (self.orders / name).write_text(text.replace(old, new))
-
-    def containers(self, service="orders"):
-        return set(docker("ps", "-a", "-q", "--filter", f"label=com.docker.compose.project={self.name}",
-                          "--filter", f"label=com.docker.compose.service={service}").stdout.split())
-
-    def calls(self):
-        return docker("logs", *self.containers("caller")).stdout.splitlines()
-
-    def expect_no_lost_call(self, event):
-        """Also waits until each silo has answered the caller."""
-        until(lambda: self.containers() <= {call.split()[-1] for call in self.calls()}, "answers of all silos")
-        calls = self.calls()
-        self.assertEqual([], [call for call in calls if "served by" not in call], f"of {len(calls)} calls")
-        print(f"after {event}, 0 of {len(calls)} calls are lost", flush=True)
-
-
-class Page(Recipe):
-    def test_a_good_release_loses_no_call_and_a_bad_one_is_removed(self):
-        self.follow(page_section("3. Start 1.0"))
-        first = self.containers()
-
-        self.follow(page_section("4. Release 1.1"))
-        good = self.containers()
-        self.assertEqual((3, set()), (len(good), first & good))
-
-        self.follow(page_section("5. Release a bad 1.2"))
-        self.succeed("docker compose up -d")
-        self.follow(page_section("6. Go back"))
-        self.assertEqual(good, self.containers())
-        self.expect_no_lost_call("the page's releases")
+class Page(PageStory, Recipe):
+    pass
 
 
 class Advice(Recipe):

@@ -2,17 +2,15 @@
 """The qvtctl of the images runs in other images: in an empty one, and in one with its own name services."""
 
 import os
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
+import imports  # noqa: F401
+import certificates
 import project
-from project import docker, inspect, until
-
-sys.path.insert(0, str(project.ROOT / "tests/support"))
-
-import certificates  # noqa: E402
+from harness import until
+from project import PATIENCE_S, docker, inspect
 
 NAME = f"qvt-static-{os.getpid()}"  # of the network, the tracker's container and the empty image
 QVTCTL = "/qvt/qvtctl"
@@ -33,7 +31,7 @@ class Static(unittest.TestCase):
                   "--tls-cert", "/qvt/tracker.pem", "--tls-key", "/qvt/tracker.key")
         cls.addClassCleanup(docker, "rm", "-fv", NAME)
         docker("cp", f"{NAME}:/usr/bin/qvtctl", cls.folder)
-        until(lambda: cls.ask("health", check=False).returncode == 0, "a healthy tracker")
+        until(lambda: cls.ask("health", check=False).returncode == 0, PATIENCE_S, "a healthy tracker")
 
     @classmethod
     def start(cls, *words, **more):
@@ -49,7 +47,7 @@ class Static(unittest.TestCase):
         silo = self.start("-d", NAME, QVTCTL, "silo", "run", "shop-1", "--address", "localhost:8080", "--type", "Cart=1.0.0",
                           *TRACKER, "--", QVTCTL, "watch", *TRACKER).stdout.strip()
         self.addCleanup(docker, "rm", "-f", silo)
-        until(lambda: "shop-1" in docker("logs", silo).stdout, "the program has seen its silo")
+        until(lambda: "shop-1" in docker("logs", silo).stdout, PATIENCE_S, "the program has seen its silo")
         docker("stop", "-t", "120", silo)
         self.assertEqual(0, inspect(silo)["State"]["ExitCode"], docker("logs", silo).stderr)
         self.assertRegex(self.ask("silo", "list").stdout, r"shop-1 +DEAD +DRAINING")

@@ -14,10 +14,8 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
-
-import harness  # noqa: E402
-import manual  # noqa: E402
+from imports import harness
+import manual
 
 CODENAMES = {"12": "bookworm", "13": "trixie"}
 USER = 61000

@@ -13,9 +13,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
+
+from imports import harness
 
 SOURCE = Path(__file__).resolve().parents[2]
 PATIENCE_S = 120
@@ -29,14 +30,6 @@ def run(*command, check=True, **more):
     return done.stdout
 
 
-def until(condition, what):
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {PATIENCE_S} s: {what}")
-        time.sleep(0.1)
-
-
 class Machine:
     """A Debian with systemd, and no network but its own loopback."""
 
@@ -47,7 +40,7 @@ class Machine:
             words = ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--private-network", "--console=pipe", "--boot"]
             self.container = subprocess.Popen([*words, "-D", root], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.init = ""
-        until(self.runs, "systemd has started")
+        harness.until(self.runs, PATIENCE_S, "systemd has started")
 
     def runs(self):
         if self.container.poll() is not None:
@@ -112,7 +105,7 @@ class Packages(unittest.TestCase):
         def is_listed():
             return '"siloId":"shop-1"' in self.machine.said(qvtctl, "silo", "list", "-o", "json").replace(" ", "")
 
-        until(is_listed, "the silo is registered")
+        harness.until(is_listed, PATIENCE_S, "the silo is registered")
 
     def test_archive_needs_nothing_but_glibc(self):
         machine = self.machine

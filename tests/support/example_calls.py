@@ -1,14 +1,11 @@
 """Checks that a silo of examples/ reports the one call that it serves."""
 
-import subprocess
-
 import harness
 
 
 def begin_to_count(server: harness.Server) -> None:
     """Starts a rollout, because its status shows the calls of the examples' version."""
-    command = ["rollout", "start", "OrderActor", "3.0.0", "--from", "2.1.0", "--endpoint", server.grpc]
-    subprocess.run([harness.BIN_DIR / "qvtctl", *command], check=True, capture_output=True)
+    harness.qvtctl("rollout", "start", "OrderActor", "3.0.0", "--from", "2.1.0", server=server, check=True, timeout_s=None)
 
 
 def expect_one_call(server: harness.Server) -> None:

@@ -165,7 +165,7 @@ class WebSocket:
 class Haproxy:
     """One process, with the configurations that qvtctl prints."""
 
-    def __init__(self, folder: str, qvtctl: Path = harness.BIN_DIR / "qvtctl") -> None:
+    def __init__(self, folder: str, qvtctl: Path = harness.QVTCTL) -> None:
         self.qvtctl = str(qvtctl)
         self.folder = Path(folder)
         self.socket = str(self.folder / "admin.sock")
@@ -176,10 +176,9 @@ class Haproxy:
     def configure(self, actor_type: str, *flags: str, address: str = "127.0.0.1") -> int:
         """Adds an actor type, and returns the port for its requests."""
         port: int = harness.free_port()
-        command = [self.qvtctl, "route", "haproxy", actor_type, "--print-config"]
+        words = ["route", "haproxy", actor_type, "--print-config", "--socket", self.socket, "--listen", f"{address}:{port}"]
         with open(self.config, "a") as config:
-            subprocess.run([*command, "--socket", self.socket, "--listen", f"{address}:{port}", *flags],
-                           stdout=config, check=True)
+            harness.qvtctl(*words, *flags, check=True, timeout_s=None, program=self.qvtctl, stdout=config)
         return port
 
     def start(self, *flags: str) -> None:

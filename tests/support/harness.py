@@ -23,10 +23,12 @@ import tempfile
 import time
 import unittest
 import weakref
+from collections import namedtuple
 from pathlib import Path
 
 ROOT = Path(os.environ.get("QVT_SOURCE_DIR", Path(__file__).resolve().parents[2]))
 BIN_DIR = Path(os.environ.get("QVT_BIN_DIR", ROOT / "build/release/bin"))
+QVTCTL = BIN_DIR.absolute() / "qvtctl"
 READY = re.compile(r"^ready grpc=(\S+) http=(\S+)$")
 START_TIMEOUT_S = 60
 
@@ -308,6 +310,27 @@ def until(condition, timeout_s=PATIENCE_S, what="it"):
         waited_s += min(time.monotonic() - began, ROUND_MAX_S)
 
 
+Outcome = namedtuple("Outcome", "returncode stdout stderr")
+
+
+def qvtctl(*words, server=None, check=False, environment=None, timeout_s=PATIENCE_S, program=QVTCTL, **options):
+    """Runs qvtctl to its end, and returns its Outcome with the output as text.
+
+    `server` is the tracker to ask. With `check`, the test fails unless the exit code is 0. `environment` has more variables.
+    The other options go to subprocess.run: for example `input`, `text=False`, or `env`, which replaces all variables.
+    """
+    command = [program, *words]
+    if server:
+        command += ["--endpoint", server.grpc]
+
+    defaults = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True, "env": os.environ | (environment or {})}
+    done = subprocess.run(command, timeout=timeout_s, **(defaults | options))
+
+    if check and done.returncode != 0:
+        raise AssertionError(f"qvtctl {words} ended with {done.returncode}:\n{done.stdout or ''}{done.stderr or ''}")
+    return Outcome(done.returncode, done.stdout, done.stderr)
+
+
 def parse_http(raw):
     head, _, body = raw.partition(b"\r\n\r\n")
     while head.startswith(b"HTTP/1.1 100"):
@@ -394,6 +417,9 @@ def hold(address):
 class TestCase(unittest.TestCase):
     """A test with a folder of its own that goes with it."""
 
+    ctl_flags = ()  # ctl adds them to each command
+    ctl_timeout_s = PATIENCE_S
+
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="qvt-test-")
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
@@ -407,6 +433,10 @@ class TestCase(unittest.TestCase):
         server.start()
         self.addCleanup(self._end, server)
         return server
+
+    def ctl(self, *words):
+        """Runs qvtctl against self.server, and returns its stdout. The command must succeed."""
+        return qvtctl(*words, *self.ctl_flags, server=self.server, check=True, timeout_s=self.ctl_timeout_s).stdout
 
     def _end(self, server):
         code = server.stop()

@@ -25,10 +25,7 @@ def build_release(commit, *programs):
 
 
 def qvtctl(build, server, *words):
-    command = [build / "bin/qvtctl", *words, "--endpoint", server.grpc, "-o", "json"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    if done.returncode != 0:
-        raise AssertionError(f"qvtctl {' '.join(words)}: {done.stderr}")
+    done = harness.qvtctl(*words, "-o", "json", server=server, check=True, program=build / "bin/qvtctl")
     return json.loads(done.stdout) if done.stdout else None
 
 

@@ -26,7 +26,7 @@ class GoingBack(Case):
         def phase():
             return server.curl("GET", "/v1/silos/a/drain").json.get("drain", {}).get("phase")
 
-        release = subprocess.Popen([harness.BIN_DIR / "qvtctl", "release", "shop", "b", "--start=true", "--stop=true",
+        release = subprocess.Popen([harness.QVTCTL, "release", "shop", "b", "--start=true", "--stop=true",
                                     "--endpoint", server.grpc])
         self.addCleanup(release.wait)
         self.addCleanup(release.kill)

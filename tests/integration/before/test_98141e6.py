@@ -192,8 +192,7 @@ class OneRedis(Case):
         qvtctl(TODAY, self.today, "rollout", "start", "Order", "2.0.0")
         replace = {"rollout": {"targetVersion": "2.0.1", "actorTypes": [order]}, "replace": True}
         self.assertEqual("STORE_FORMAT", self.today.curl("POST", "/v1/rollouts", replace).reason)
-        upgrade = [TODAY / "bin/qvtctl", "store", "upgrade", "--yes", "--redis", self.redis.address]
-        subprocess.run(upgrade, check=True, capture_output=True)
+        harness.qvtctl("store", "upgrade", "--yes", "--redis", self.redis.address, check=True, timeout_s=None)
         self.assertEqual(200, self.today.curl("POST", "/v1/rollouts", replace).status)
         self.assertEqual("FORMAT", self.old.curl("PUT", "/v1/policy", {"policy": {"minReady": 1}}).reason)
         qvtctl(BEFORE, self.today, "rollout", "list")

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """Programs, libraries and data of commit ca7bfb4 beside those of today. That release has steps in policies, but no services."""
 
-import subprocess
-
 from every_release import Data, Libraries, Trackers
 from releases import TODAY, Case, RedisServer, build_release, found, harness, qvtctl, register, register_build, until
 
@@ -111,8 +109,7 @@ class Work(Case):
         for tracker in (old, today):
             until(lambda: rollout(tracker) == ("2.0.0", "RUNNING"))
 
-        upgrade = [TODAY / "bin/qvtctl", "store", "upgrade", "--yes", "--redis", redis.address]
-        subprocess.run(upgrade, check=True, capture_output=True)
+        harness.qvtctl("store", "upgrade", "--yes", "--redis", redis.address, check=True, timeout_s=None)
         until(lambda: services(today)["services"])
         self.assertNotIn("store upgrade", " ".join(services(today)["warnings"]))
         for policy in policies:

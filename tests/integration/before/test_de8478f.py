@@ -172,8 +172,8 @@ class Settings(Case):
             ("rollout start A 2 --from=1 --steps=5%,100%", 0, "has requireComparison false"),
             ("rollout start B 2 --from=1 --require-comparison=false", 0, "has requireComparison true"),
         ):
-            done = subprocess.run([TODAY / "bin/qvtctl", *words.split(), "--endpoint", server.grpc], text=True,
-                                  input="policies: [{actorType: orders, rollout: {steps: 100%}}]", capture_output=True)
+            done = harness.qvtctl(*words.split(), server=server, timeout_s=None,
+                                  input="policies: [{actorType: orders, rollout: {steps: 100%}}]")
             self.assertIn(said, done.stderr)
             self.assertEqual(code, done.returncode)
 

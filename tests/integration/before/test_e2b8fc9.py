@@ -33,10 +33,8 @@ class NeededBuilds(Case):
             until(lambda: since_59506a1.builds(self.server)[:1] == [f"{build} proven"])
 
     def release_without_a_stop(self, tool):
-        command = [tool / "bin/qvtctl", "release", "orders", "new", "--start=true", f"--stop=touch {self.stops}",
-                   f"--endpoint={self.server.grpc}"]
-        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=2 * harness.PATIENCE_S)
+        done = harness.qvtctl("release", "orders", "new", "--start=true", f"--stop=touch {self.stops}", server=self.server,
+                              timeout_s=2 * harness.PATIENCE_S, program=tool / "bin/qvtctl", stderr=subprocess.STDOUT)
         self.assertFalse(self.stops.exists(), done.stdout)
         self.assertNotEqual("SCHEDULING_DRAINING", scheduling(self.server, "old"))
         return done

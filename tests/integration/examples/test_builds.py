@@ -3,12 +3,8 @@
 
 import re
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 
 class Demo(harness.TestCase):

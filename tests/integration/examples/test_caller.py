@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 """The caller and the silo of examples/orders, as docs/actors/caller.md builds and starts them."""
 
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from manual import Reader, block, read, section  # noqa: E402
+from imports import harness
+from manual import Reader, block, read, section
 
 PAGE = read("actors/caller.md")
 SCREEN_LINES = 40

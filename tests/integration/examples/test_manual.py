@@ -6,15 +6,12 @@ import re
 import shlex
 import socket
 import subprocess
-import sys
 from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from manual import Reader, block, blocks, commands, read, section  # noqa: E402
+from imports import harness
+from manual import Reader, block, blocks, commands, read, section
 
 OLD, NEW = "9f3c2ab", "41d07e5"
 

@@ -2,12 +2,8 @@
 """The demo of outages: qvt's proxies fail no more requests than a plain HAProxy, and the visitors do notice a fault."""
 
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 
 class Demo(harness.TestCase):

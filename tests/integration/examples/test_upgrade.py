@@ -9,9 +9,7 @@ import sys
 from pathlib import Path
 from types import SimpleNamespace
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 FOLDER = harness.ROOT / "examples/upgrade"
 sys.path.insert(0, str(FOLDER))

@@ -33,11 +33,8 @@ class ProxiedShop(Row):
         """Makes the calls that the case is about. Returns whether they went well."""
         raise NotImplementedError
 
-    def command(self, *words):
-        return [harness.BIN_DIR / "qvtctl", "--endpoint", self.server.grpc, *words]
-
     def start(self, *words):
-        process = subprocess.Popen(self.command(*words), stdin=subprocess.DEVNULL)
+        process = subprocess.Popen([harness.QVTCTL, "--endpoint", self.server.grpc, *words], stdin=subprocess.DEVNULL)
         self.addCleanup(process.wait, harness.STOP_TIMEOUT_S)
         self.addCleanup(process.terminate)
 
@@ -54,7 +51,8 @@ class ProxiedShop(Row):
 
     def open_shop(self):
         self.server = self.serve()
-        subprocess.run(self.command("policy", "set", "shop", f"--steps={STEPS}", "--tolerate-latency=30s"), check=True)
+        harness.qvtctl("policy", "set", "shop", f"--steps={STEPS}", "--tolerate-latency=30s", server=self.server, check=True,
+                       timeout_s=None)
         self.deploy("old")
 
         self.port = harness.free_port()
@@ -114,6 +112,6 @@ class ProxiedShop(Row):
         for visit in visits:
             visit.result()
 
-        subprocess.run(self.command("rollout", "status", "shop"))
+        print(harness.qvtctl("rollout", "status", "shop", server=self.server, timeout_s=None, stderr=subprocess.STDOUT).stdout)
         return Outcome(calls=len(self.results), seen=self.results.count(False), told=self.last_count(),
                        state=rollout_state(self.server, "shop"))

@@ -77,6 +77,7 @@ class Caller:
 
 
 class Libqvt(Row):
+    ctl_timeout_s = None
     caller = "libqvt"
     cells = {Fault.CLOSED_BEFORE_ANSWER: REPORTED, Fault.CLOSED_DURING_ANSWER: REPORTED, Fault.MISSING_METHOD: REPORTED,
              Fault.UNREADABLE_REQUEST: REPORTED, Fault.HANG: AVOIDED, Fault.CLOSED_PORT: UNREACHED}
@@ -95,9 +96,6 @@ class Libqvt(Row):
         self.start("failures_silo", build, fault, *self.silo_options, QVT_SERVICE="shop", QVT_BUILD=build)
         harness.until(lambda: "ACTIVE" in self.server.curl("GET", f"/v1/silos/{build}").body, what=f"the silo {build}")
 
-    def qvtctl(self, *words):
-        subprocess.run([harness.BIN_DIR / "qvtctl", "--endpoint", self.server.grpc, *words], check=True)
-
     def keep_calling(self, caller, case):
         while not self.is_over.wait(0.2):
             self.results.extend([caller.call("browse all") for _ in range(4)])
@@ -115,7 +113,7 @@ class Libqvt(Row):
 
     def play(self, case):
         self.server = self.serve()
-        self.qvtctl("policy", "set", "shop", *self.policy)
+        self.ctl("policy", "set", "shop", *self.policy)
         self.deploy("old", "none")
 
         self.results, self.is_over = [], threading.Event()
@@ -132,7 +130,7 @@ class Libqvt(Row):
             loop.result()
 
         state = rollout_state(self.server, "shop")
-        self.qvtctl("rollout", "status", "shop")
+        print(self.ctl("rollout", "status", "shop"))
         if case == Fault.HANG:
             time.sleep(HANG_S)
         time.sleep(2 * HEARTBEAT_S)

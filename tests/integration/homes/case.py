@@ -89,9 +89,7 @@ class Case(harness.TestCase):
     # --- homes
 
     def qvtctl(self, *words, check=True):
-        done = subprocess.run([harness.BIN_DIR / "qvtctl", "--output=json", *words], env=self.environment, text=True,
-                              capture_output=True, timeout=2 * harness.PATIENCE_S)
-        self.assertFalse(check and done.returncode, f"qvtctl {words}: {done.stderr}")
+        done = harness.qvtctl("--output=json", *words, check=check, timeout_s=2 * harness.PATIENCE_S, env=self.environment)
         return done.stdout
 
     def locate(self, actor_id=ACTOR, actor_type="Counter"):

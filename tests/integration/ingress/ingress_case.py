@@ -2,7 +2,7 @@
 
 import subprocess
 
-import harness
+from imports import harness
 
 
 def describe_silo(silo_id, version="1.0.0"):
@@ -17,15 +17,18 @@ class IngressCase(harness.TestCase):
         super().setUp()
         self.tracker = self.serve("--http-host=qvt.internal", store=self.sqlite())
 
+    def client_environment(self):
+        return self.tracker.environment | {"QVT_ENDPOINTS": self.endpoint}
+
     def start(self, *command):
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                   cwd=self.folder, env=self.tracker.environment | {"QVT_ENDPOINTS": self.endpoint})
+                                   cwd=self.folder, env=self.client_environment())
         self.enterContext(process)
         self.addCleanup(process.kill)
         return process
 
     def start_qvtctl(self, *words):
-        return self.start(harness.BIN_DIR.resolve() / "qvtctl", *words)
+        return self.start(harness.QVTCTL, *words)
 
     def finish(self, process, code=0):
         """Returns the output."""
@@ -34,7 +37,10 @@ class IngressCase(harness.TestCase):
         return output
 
     def qvtctl(self, *words, code=0):
-        return self.finish(self.start_qvtctl(*words, "--timeout=25s"), code)
+        done = harness.qvtctl(*words, "--timeout=25s", input="", stderr=subprocess.STDOUT, cwd=self.folder,
+                              env=self.client_environment())
+        self.assertEqual(code, done.returncode, done.stdout)
+        return done.stdout
 
     def get(self, path):
         return self.tracker.curl("GET", f"/v1/{path}").json

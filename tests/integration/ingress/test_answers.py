@@ -4,18 +4,15 @@
 import os
 import re
 import socket
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import haproxy  # noqa: E402
-import harness  # noqa: E402
-from ingress_case import IngressCase  # noqa: E402
+from imports import harness
+import haproxy
+from exit_codes import UNREACHABLE
+from ingress_case import IngressCase
 
 PROGRAMS = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")).resolve()
-UNREACHABLE = 4
 
 CONFIG = """
 global

@@ -5,17 +5,13 @@ import json
 import re
 import signal
 import subprocess
-import sys
 import time
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from ingress_case import IngressCase, describe_silo  # noqa: E402
-from nginx import Nginx  # noqa: E402
+from imports import harness
+from ingress_case import IngressCase, describe_silo
+from nginx import Nginx
 
 
 class BehindNginx(IngressCase):

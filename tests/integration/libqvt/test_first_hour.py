@@ -5,13 +5,10 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from certificates import Authority  # noqa: E402
+from imports import harness
+from certificates import Authority
 
 
 class FirstHour(harness.TestCase):
@@ -79,9 +76,8 @@ class FirstHour(harness.TestCase):
     def test_tls_and_a_token_come_from_the_environment(self):
         authority = Authority(self.folder, "Test authority")
         files = authority.sign("server", dns=["localhost"], addresses=["127.0.0.1"])
-        command = [harness.BIN_DIR / "qvtctl", "token", "new", "--name", "silos", "--role", "silo", "--cluster", "*"]
-        command += ["--silos", "*", "-o", "json"]
-        made = json.loads(subprocess.run(command, capture_output=True, check=True, timeout=60).stdout)
+        flags = ["--name", "silos", "--role", "silo", "--cluster", "*", "--silos", "*", "-o", "json"]
+        made = json.loads(harness.qvtctl("token", "new", *flags, check=True).stdout)
         token, line = made["token"], made["line"]
         for name, text in (("auth", line), ("token", token)):
             Path(self.folder, name).write_text(text + "\n", encoding="ascii")

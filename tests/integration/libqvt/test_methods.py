@@ -3,12 +3,9 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 SILO = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_naming_silo"
 
@@ -17,8 +14,7 @@ class Methods(harness.TestCase):
     def release(self, kind):
         server = self.serve("--home-lease=3s")
         environment = {**os.environ, "QVT_ENDPOINTS": server.grpc}
-        policy = [harness.BIN_DIR / "qvtctl", "policy", "set", "--steps", "50%,100%", "--step-time", "1h"]
-        subprocess.run(policy, env=environment, check=True, stdout=subprocess.DEVNULL)
+        harness.qvtctl("policy", "set", "--steps", "50%,100%", "--step-time", "1h", check=True, timeout_s=None, env=environment)
         for build in ("good", "bad"):
             silo = subprocess.Popen([SILO, build, kind], env=environment)
             self.addCleanup(silo.wait)

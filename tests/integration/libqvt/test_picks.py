@@ -4,14 +4,11 @@
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-import homes_case  # noqa: E402
-from example_routes import silos_of  # noqa: E402
+from imports import harness
+import homes_case
+from example_routes import silos_of
 
 pb = harness.messages()
 PICKER = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_picker"
@@ -40,9 +37,8 @@ def pick_in_c(server, actor_ids, version="", way="cached"):
     return [line.split() for line in done.stdout.splitlines()]
 
 
-def qvtctl(server, *words):
-    command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", server.grpc, "-o", "json"]
-    return json.loads(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout)
+def run_json(server, *words):
+    return json.loads(harness.qvtctl(*words, "-o", "json", server=server, check=True, timeout_s=None).stdout)
 
 
 class Picks(homes_case.HomesCase):
@@ -55,7 +51,7 @@ class Picks(homes_case.HomesCase):
 
         for actor_id, route in zip(IDS[:5], expected):
             path = f"/v1/actor-types/Cart/compatible-silos?pick=true&actorId={actor_id}&version={version}"
-            by_tool = qvtctl(server, "find", "Cart", "--pick", "--actor-id", actor_id, f"--version={version}")
+            by_tool = run_json(server, "find", "Cart", "--pick", "--actor-id", actor_id, f"--version={version}")
             for answer in (server.curl("GET", path).json, by_tool):
                 self.assertEqual(route, [silo["siloId"] for silo in answer.get("silos", [])])
 
@@ -73,7 +69,7 @@ class Picks(homes_case.HomesCase):
             register(server, f"old-{number}")
         self.assertEqual(10, len({route[0] for route in self.expect_routes(server)}))
 
-        qvtctl(server, "rollout", "start", "Cart", "2.0.0", "--steps", "25%,100%", "--step-time", "1h")
+        run_json(server, "rollout", "start", "Cart", "2.0.0", "--steps", "25%,100%", "--step-time", "1h")
         for number in range(10):
             register(server, f"new-{number}", "2.0.0")
 
@@ -98,8 +94,8 @@ class Picks(homes_case.HomesCase):
     def begin_last_step(self):
         server = self.serve(harness.LONG_LEASES)
         register(server, "old", service="carts", build_id="1")
-        harness.until(lambda: qvtctl(server, "services").get("services"))
-        qvtctl(server, "policy", "set", "--steps=100%:1h")
+        harness.until(lambda: run_json(server, "services").get("services"))
+        run_json(server, "policy", "set", "--steps=100%:1h")
         for silo_id in ("new-1", "new-2"):
             register(server, silo_id, service="carts", build_id="2")
         return server
@@ -132,7 +128,7 @@ class Picks(homes_case.HomesCase):
         pick_after = self.start_picker(server, "cached")
         harness.until(lambda: pick_after("new-1", "new-2") == ["old"])
 
-        qvtctl(server, "rollout", "start", "carts", "2", "--one-way")
+        run_json(server, "rollout", "start", "carts", "2", "--one-way")
         harness.until(lambda: sorted(pick_after("new-1", "new-2")) == ["new-1", "new-2"])
 
     def test_picks_among_very_many_silos(self):

@@ -2,15 +2,11 @@
 """A silo, a watch and the snapshot behind a proxy that answers for a tracker that is not there, while clocks are set."""
 
 import re
-import sys
 import urllib.request
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from faults import Proxy  # noqa: E402
-from fleet import Silo  # noqa: E402
+from imports import harness
+from faults import Proxy
+from fleet import Silo
 
 ACTIVE = "0"
 HOUR_S = 3600

@@ -12,14 +12,12 @@ import subprocess
 import sys
 import threading
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import grpc
 
-import grpc  # noqa: E402
-import harness  # noqa: E402
-from fleet import Silo  # noqa: E402
-from redis_harness import RedisServer  # noqa: E402
+from imports import harness
+from fleet import Silo
+from redis_harness import RedisServer
 
 ROUNDS = int(sys.argv[2]) if sys.argv[1:2] == ["--measure"] else 0
 

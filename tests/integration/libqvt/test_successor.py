@@ -3,13 +3,9 @@
 
 import os
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from fleet import PATIENCE_S, Silo  # noqa: E402
+from imports import harness
+from fleet import PATIENCE_S, Silo
 
 TTL_MS = 3000
 

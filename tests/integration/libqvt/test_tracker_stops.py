@@ -3,13 +3,10 @@
 
 import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from fleet import Silo  # noqa: E402
-from redis_harness import RedisServer  # noqa: E402
+from imports import harness
+from fleet import Silo
+from redis_harness import RedisServer
 
 SILOS = 4
 ROUNDS = 3

@@ -4,12 +4,9 @@ who calls which version."""
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 SILO = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_upgrade_silo"
 
@@ -33,8 +30,7 @@ class Upgrades(harness.TestCase):
         return answer.json
 
     def drain(self, server, silo_id):
-        command = [harness.BIN_DIR / "qvtctl", "silo", "drain", silo_id, "--wait", "--endpoint", server.grpc]
-        return subprocess.run(command, capture_output=True, text=True, timeout=harness.PATIENCE_S)
+        return harness.qvtctl("silo", "drain", silo_id, "--wait", server=server)
 
     def test_drained_silo_empties_itself_and_returns_when_the_drain_is_cancelled(self):
         server = self.serve("--cache-ttl=1s")

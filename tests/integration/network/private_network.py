@@ -21,7 +21,6 @@ import harness  # noqa: E402
 import redis_harness  # noqa: E402
 
 TEST_BIN_DIR = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin"))
-QVTCTL = harness.BIN_DIR / "qvtctl"
 NEVER_S = 3600
 SYSTEM_FILES = {
     "/etc/resolv.conf": "nameserver 127.0.0.1\nsearch .\noptions timeout:30 attempts:5\n",
@@ -101,8 +100,7 @@ class TestCase(redis_harness.TestCase):
         return self.spawn(TEST_BIN_DIR / "libqvt_follower", mode, *endpoints.split(","))
 
     def attempt(self, endpoints, words):
-        command = [QVTCTL, *words.split(), "--endpoint", endpoints, "-o", "json"]
-        return subprocess.run(command, capture_output=True, text=True, timeout=harness.PATIENCE_S)
+        return harness.qvtctl(*words.split(), "--endpoint", endpoints, "-o", "json")
 
     def ask(self, endpoints, words):
         done = self.attempt(endpoints, words)
@@ -123,7 +121,7 @@ class TestCase(redis_harness.TestCase):
         port = process.configure("Order")
         process.start()
         self.addCleanup(process.kill)
-        self.spawn(QVTCTL, "route", "haproxy", "Order", "--socket", process.socket, "--endpoint", endpoints)
+        self.spawn(harness.QVTCTL, "route", "haproxy", "Order", "--socket", process.socket, "--endpoint", endpoints)
         return lambda: haproxy.Browser(port).get(qvt_actor="order-1")
 
     def run_haproxy(self, config):

@@ -6,9 +6,8 @@ import time
 import urllib.request
 
 import private_network
-from private_network import QVTCTL, await_line, haproxy, harness, metric, redis_harness
-
-until = harness.until
+from private_network import await_line, haproxy, harness, metric, redis_harness
+from harness import QVTCTL, until
 
 # The resolver keeps this order, because all have the same prefix in common with 127.0.0.1 (RFC 3484 §6).
 ADDRESSES = ["127.0.0.4", "127.0.0.5", "127.0.0.6"]

@@ -6,9 +6,8 @@ import subprocess
 import sys
 
 import private_network
-from private_network import NEVER_S, QVTCTL, TEST_BIN_DIR, await_line, harness, redis_harness
-
-until = harness.until
+from private_network import NEVER_S, TEST_BIN_DIR, await_line, harness, redis_harness
+from harness import QVTCTL, until
 
 SLOW_S = 5.5  # longer than the default timeout of any call or connection
 

@@ -10,17 +10,14 @@ import os
 import queue
 import re
 import subprocess
-import sys
 import threading
 import time
 import urllib.parse
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-import manual  # noqa: E402
+from imports import harness
+import manual
 
 PAGE = manual.read("tasks/approve.md", "tasks/ci.md", "tasks/own-check.md", "tasks/monitor.md")
 OLD_TYPES = ["OrderActor", *(f"Type{number}" for number in range(18))]

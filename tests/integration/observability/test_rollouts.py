@@ -6,13 +6,9 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 STEPS = [{"basisPoints": 2500, "time": "3600s"}, {"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000}]
 

@@ -4,13 +4,10 @@
 import json
 import re
 import subprocess
-import sys
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 PATH = "/prometheus/targets"
 

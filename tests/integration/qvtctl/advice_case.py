@@ -1,12 +1,23 @@
 """What the tests of advice share: a caller that picks all the time, and an operator who pastes what qvt prints."""
 
+import base64
 import collections
 import os
 import re
 import subprocess
 import threading
 
-from test_problems import ProblemsCase, harness, pb
+from imports import harness
+from homes_case import pb
+from problems_case import ProblemsCase
+
+
+def new_process():
+    return base64.b64encode(os.urandom(16)).decode()
+
+
+def schema(number):
+    return {"stateSchema": {"readsMin": 1, "readsMax": number, "writes": number}}
 
 
 class Caller:

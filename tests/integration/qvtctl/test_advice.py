@@ -3,28 +3,20 @@
 
 The test of a kind of problem has that kind's name. tools/lint/advice.py fails if one is missing."""
 
-import base64
-import os
 import re
 import time
 from pathlib import Path
 
-from advice_case import AdviceCase, harness, pb
-from test_qvtctl import DONE, qvtctl
-
+from imports import harness
 import homes_case
+from advice_case import AdviceCase, new_process, schema
+from exit_codes import DONE
+from harness import qvtctl
+from homes_case import pb
 from redis_harness import RedisServer
 
 OVERLOAD = {"cpuPercent": 100, "memoryPercent": 100, "latencyMs": 5000}
 RELEASE = "release orders v2 --start true --stop true --for 60s"
-
-
-def new_process():
-    return base64.b64encode(os.urandom(16)).decode()
-
-
-def schema(number):
-    return {"stateSchema": {"readsMin": 1, "readsMax": number, "writes": number}}
 
 
 class Silos(AdviceCase):

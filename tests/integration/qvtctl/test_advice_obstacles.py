@@ -8,15 +8,16 @@ import subprocess
 import time
 from pathlib import Path
 
-from test_pin_guard import GuardCase  # first, because the others put a second test_proxy.py on the path
-from advice_case import AdviceCase, harness, pb
-from test_advice import new_process, schema
-from test_earlier_users import Shop
-from test_release import KUBECTL, last_line
-
+from imports import harness
 import homes_case
+from advice_case import AdviceCase, new_process, schema
+from fake_kubectl import KUBECTL
+from guard_case import GuardCase
 from haproxy import Browser
 from harness import until
+from homes_case import pb
+from login_shop import Shop
+from qvtctl_case import last_line
 from redis_harness import RedisServer
 
 RELEASE_FLAGS = "--start true --stop true --for 50s"
@@ -54,7 +55,7 @@ class RolloutCase(AdviceCase):
 class Releases(RolloutCase):
     def begin_release(self):
         self.log = Path(self.folder, "release.log")
-        command = [harness.BIN_DIR / "qvtctl", *RELEASE.split(), "--cluster", self.cluster, "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, *RELEASE.split(), "--cluster", self.cluster, "--endpoint", self.server.grpc]
         with self.log.open("w") as log:
             release = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 

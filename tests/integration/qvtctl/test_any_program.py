@@ -3,12 +3,9 @@
 
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
+from imports import harness
 
 GUIDE = (harness.ROOT / "docs/reference/silo-run.md").read_text()
 

@@ -2,11 +2,11 @@
 """qvtctl apply and ApplyPolicies, and what `policy set` says about the fields that it resets."""
 
 import json
-import subprocess
-import tempfile
-from pathlib import Path
 
-from test_qvtctl import DONE, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
+from imports import harness
+from apply_case import ApplyCase
+from exit_codes import DONE, REFUSED, USAGE
+from harness import qvtctl
 
 EXAMPLE = """\
 # qvtctl apply -f qvt.yaml
@@ -26,34 +26,6 @@ EXAMPLE_POLICIES = {
          "rollout": {"steps": STEPS, "onBadVersion": "BAD_VERSION_ACTION_ROLL_BACK"}},
     "OrderActor": {"minReady": 3},
 }
-
-
-class ApplyCase(QvtctlTestCase):
-    def setUp(self):
-        super().setUp()
-        self.file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "qvt.yaml"
-
-    def save(self, text):
-        self.file.write_bytes(text if isinstance(text, bytes) else text.encode())
-        return str(self.file)
-
-    def apply(self, text, *flags):
-        return self.run_ok("apply", "-f", self.save(text), *flags)
-
-    def refused(self, code, text, *flags):
-        """The error, from behind the name of the file."""
-        before = self.revision()
-        error = self.fails(code, "apply", "-f", self.save(text), *flags)
-        self.assertEqual(before, self.revision())
-        return error.removeprefix(f"qvtctl: {self.file}")
-
-    def revision(self):
-        return int(self.server.curl("GET", "/v1/status").json["position"].get("revision", 0))
-
-    def policies(self):
-        listed = self.server.curl("GET", "/v1/policies").json["policies"]
-        return {each.get("actorType", ""): {key: value for key, value in each.items()
-                                            if key not in ("actorType", "etag", "modRevision")} for each in listed}
 
 
 class Changes(ApplyCase):
@@ -130,8 +102,7 @@ class Files(ApplyCase):
     def test_names_stay_text(self):
         names = ["no", "1.10", "010"]
         text = "policies:\n" + "".join(f"- actorType: {name}\n" for name in names)
-        subprocess.run([harness.BIN_DIR / "qvtctl", "apply", "-f", "-", "--endpoint", self.server.grpc],
-                       input=text.encode(), check=True, capture_output=True, timeout=60)
+        qvtctl("apply", "-f", "-", server=self.server, check=True, input=text.encode(), text=False)
         self.apply(json.dumps({"policies": [{"actorType": "\U00020bb7"}, {"actorType": "null"}, {"actorType": "!A"}]}))
         self.assertEqual({*names, "\U00020bb7", "null", "!A"}, set(self.policies()))
 
@@ -167,7 +138,7 @@ class Files(ApplyCase):
         for name, kind in (("Order*", "pattern"), ("${TYPE}", "variable"), ("$TYPE", "variable"), ("a-{{x}}", "variable")):
             file = self.save(f'policies:\n- actorType: "{name}"')
             for words, place in ((["apply", "-f", file], f"{file}:2: "), (["policy", "set", name], "")):
-                code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+                code, _, err = qvtctl(*words, server=self.server)
                 self.assertEqual(DONE, code)
                 self.assertIn(f"warning: {place}'{name}' looks like a {kind}", err)
         self.apply('policies: [{actorType: "Outer$Inner"}, {actorType: "Cache`1[[System.String]]"}]')
@@ -212,7 +183,7 @@ class PolicySet(ApplyCase):
     def test_a_field_that_is_reset_gets_a_warning(self):
         self.run_ok("policy", "set", "--selector", "latest")
         self.run_ok("policy", "set", "Order", "--mode", "major", "--min-ready", "3")
-        code, _, err = qvtctl("policy", "set", "Order", "--min-ready", "1", "--endpoint", self.server.grpc)
+        code, _, err = qvtctl("policy", "set", "Order", "--min-ready", "1", server=self.server)
         self.assertEqual(DONE, code)
         self.assertRegex(err, r"\Aqvtctl: warning: mode was MAJOR and is now reset.*\n\Z")
         self.assertEqual({"minReady": 1}, self.policies()["Order"])

@@ -6,14 +6,15 @@ import tempfile
 import time
 from pathlib import Path
 
-from test_qvtctl import DONE, harness, qvtctl
-
+from imports import harness
+from exit_codes import DONE
+from harness import qvtctl
 from homes_case import TYPE, HomesCase, create, find, homes, pb, slots
 
 
 class TestBalance(HomesCase):
     def ask(self, server, *words):
-        code, out, err = qvtctl(*words, "--endpoint", server.grpc)
+        code, out, err = qvtctl(*words, server=server)
         self.assertEqual(DONE, code, out + err)
         return out
 

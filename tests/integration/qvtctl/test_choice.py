@@ -4,11 +4,11 @@
 import json
 from pathlib import Path
 
-from test_proxy import KEYS, ProxyCase
-from test_qvtctl import DONE, USAGE, harness, qvtctl
-
+from imports import harness
+from exit_codes import DONE, USAGE
 from haproxy import Router
-from harness import until
+from harness import qvtctl, until
+from proxy_case import KEYS, ProxyCase
 
 pb = harness.messages()
 

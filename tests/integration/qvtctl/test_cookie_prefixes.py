@@ -1,15 +1,11 @@
 #!/usr/bin/python3
 """Chromium keeps the proxy's cookie if its name has a prefix such as __Host-."""
 
-import sys
-from pathlib import Path
 from urllib.parse import urlencode
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-from haproxy import Service  # noqa: E402
-from manual import Reader  # noqa: E402
+from imports import harness
+from haproxy import Service
+from manual import Reader
 
 # Each cookie has a proxy of its own, with these attributes.
 COOKIES = {

@@ -2,38 +2,14 @@
 """The last step waits for users who were pinned before the rollout."""
 
 import subprocess
-import urllib.parse
-import uuid
 
-from test_pin_guard import GuardCase
-from test_qvtctl import harness
-
-from haproxy import Browser, Handler
+from imports import harness
+from guard_case import GuardCase
+from haproxy import Browser
 from harness import until
+from login_shop import Shop
 
 WAITS = "ROLLOUT_WAIT_EARLIER_USERS"
-
-
-class Shop(Handler):
-    """Keeps logins in memory. As Tomcat does, it sets a new cookie with the redirect to its login."""
-
-    def do_GET(self):
-        shop = self.server
-        session = dict(urllib.parse.parse_qsl(self.headers.get("cookie", ""), separator="; ")).get("sid")
-        is_new = session not in shop.logins
-        if is_new:
-            session = uuid.uuid4().hex
-        shop.logins[session] = self.path == "/login" or shop.logins.get(session, False)
-
-        if not shop.logins[session]:
-            self.send_response(403 if self.path == "/save" else 302)
-        else:
-            self.send_response(shop.save_status if self.path == "/save" else 200)
-        if is_new:
-            self.send_header("set-cookie", f"sid={session}; Path=/")
-        self.send_header("content-length", len(shop.name))
-        self.end_headers()
-        self.wfile.write(shop.name.encode())
 
 
 class EarlierUsers(GuardCase):
@@ -68,7 +44,7 @@ class EarlierUsers(GuardCase):
         self.click_until(lambda: "GET /save" in (self.progress("waitsFor") or ""))
         self.assertEqual((WAITS, {"old"}), (self.progress("wait"), self.click()))
 
-        release = subprocess.Popen([harness.BIN_DIR / "qvtctl", "release", "Order", "new", "--start=true", "--stop=true",
+        release = subprocess.Popen([harness.QVTCTL, "release", "Order", "new", "--start=true", "--stop=true",
                                     "--drain-time=10s", "--endpoint", self.server.grpc], stdout=subprocess.PIPE, text=True)
         self.addCleanup(release.kill)
         until(lambda: self.click() == {"new"})

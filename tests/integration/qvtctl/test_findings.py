@@ -5,11 +5,12 @@ import json
 import re
 import subprocess
 
-from test_apply import ApplyCase
-from test_qvtctl import harness, qvtctl
+from imports import harness
+from apply_case import ApplyCase
+from exit_codes import FROZEN, ROLLED_BACK
+from harness import qvtctl
 
 ODD = 'GET /a"\'\\%s%n<script>{{.}}'
-FROZEN, ROLLED_BACK = 20, 21
 
 
 def votes(endpoint, count, kind="GOOD", status=0, target=False):
@@ -45,7 +46,7 @@ class Users(ApplyCase):
         return {name: json.loads(value) for name, value in re.findall(r',(finding|question)=("(?:\\.|[^"\\])*")', page)}
 
     def assert_told(self, code, sentence):
-        result, out, error = qvtctl("rollout", "wait", "shop", "new", "--endpoint", self.server.grpc)
+        result, out, error = qvtctl("rollout", "wait", "shop", "new", server=self.server)
         self.assertEqual(code, result)
         self.assertIn(sentence, error)
         self.assertRegex(out, f"\nfinding +{re.escape(sentence)}\n")
@@ -111,7 +112,7 @@ class Actors(ApplyCase):
     def test_the_result_names_a_type_without_calls(self):
         self.report("old", ok=1000)
         for _ in range(2):
-            _, _, warnings = qvtctl("rollout", "advance", "shop", "--endpoint", self.server.grpc)
+            _, _, warnings = qvtctl("rollout", "advance", "shop", server=self.server)
         self.assertIn("Order was busy", warnings)
         self.assertIn("Order was busy on the old build, but had no calls", self.run_ok("rollout", "wait", "shop", "new"))
 

@@ -4,10 +4,11 @@
 import base64
 import os
 
-from test_pipelines import TIME_OVER, PipelineCase
-from test_qvtctl import DONE, harness
+from imports import harness
+from exit_codes import DONE, TIME_OVER
+from harness import until
+from pipeline_case import PipelineCase
 
-until = harness.until
 WRAPPED = {"qvt/hold-pins": "true"}
 
 

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Drains and releases of gRPC services, with stock servers and clients on both sides of HAProxy."""
 
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -9,14 +8,12 @@ from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import haproxy  # noqa: E402
-import harness  # noqa: E402
-from manual import Reader, block, read  # noqa: E402
+from imports import harness
+import haproxy
+from exit_codes import REFUSED, ROLLED_BACK
+from manual import Reader, block, read
 
 WATCH = "/grpc.health.v1.Health/Watch"
-REFUSED, ROLLED_BACK = 1, 21
 
 # It speaks HTTP/2 without TLS, and never ends an answer.
 PLAIN_SERVER = 'require("http2").createServer((_, answer) => answer.write("begun")).listen(8001, "127.0.0.1")'

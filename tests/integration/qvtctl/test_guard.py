@@ -6,8 +6,9 @@ import base64
 import json
 import tempfile
 
-from test_pipelines import PipelineCase
-from test_qvtctl import DONE, REFUSED, USAGE, harness
+from imports import harness
+from exit_codes import DONE, REFUSED, USAGE
+from pipeline_case import PipelineCase
 
 POLICY = """
 policies:

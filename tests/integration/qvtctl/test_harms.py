@@ -9,9 +9,9 @@ from concurrent import futures
 
 import grpc
 
-from test_apply import ApplyCase
-from test_policy_update import EVERY_KEY
-from test_qvtctl import DONE, REFUSED, harness
+from imports import harness
+from apply_case import EVERY_KEY, ApplyCase
+from exit_codes import DONE, REFUSED
 from terminal import QUESTION, Terminal
 
 CUT_OFF = "qvtctl policy set --mode strict"

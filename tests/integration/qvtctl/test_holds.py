@@ -4,12 +4,12 @@
 import signal
 from pathlib import Path
 
-from test_proxy import ProxyCase, slot_of
-from test_qvtctl import DONE, harness
-
+from imports import harness
 import redis_harness
+from exit_codes import DONE
 from haproxy import Router, WebSocket
 from harness import PATIENCE_S, until
+from proxy_case import ProxyCase, slot_of
 
 
 class HoldCase(ProxyCase):

@@ -3,8 +3,9 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, harness, qvtctl
-
+from imports import harness
+from exit_codes import DONE, NOT_FOUND, REFUSED, USAGE
+from harness import qvtctl
 from homes_case import HomesCase, claim, find, homes, pb
 
 

@@ -11,11 +11,10 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from test_qvtctl import harness
-from test_route import RouteCase
-
+from imports import harness
 from haproxy import Caller
 from harness import until
+from route_case import RouteCase
 
 CLIENTS = 32
 

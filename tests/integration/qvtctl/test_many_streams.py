@@ -10,8 +10,8 @@ import socket
 import time
 import urllib.request
 
-from test_proxy import ProxyCase
-from test_qvtctl import harness
+from imports import harness
+from proxy_case import ProxyCase
 
 STREAMS = 8000
 UPGRADE = b"connection: upgrade\r\nupgrade: websocket\r\n"

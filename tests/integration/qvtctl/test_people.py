@@ -11,7 +11,11 @@ import subprocess
 import termios
 
 import yaml
-from test_qvtctl import DONE, NOT_FOUND, USAGE, QvtctlTestCase, harness, qvtctl
+
+from imports import harness
+from exit_codes import DONE, NOT_FOUND, USAGE
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
 
 class Help(harness.TestCase):
@@ -67,7 +71,7 @@ class Lists(QvtctlTestCase):
         """What a terminal of that width gets; until: ends the command once this was printed."""
         near, far = pty.openpty()
         fcntl.ioctl(far, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
-        command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, *words, "--endpoint", self.server.grpc]
         environment = {**os.environ, "NO_COLOR": no_colour, "TERM": "xterm"}
         with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env=environment) as process:
             os.close(far)
@@ -91,7 +95,7 @@ class Lists(QvtctlTestCase):
         for silo, version in (("web-1", "v1.0"), ("web-2", "1.1.0-rc.1+abc")):
             self.run_ok("silo", "register", silo, "--address", f"{silo}:1", "--service", "shop", "--build", "a1",
                         "--type", f"Shop={version}", "--type", "Basket=1.0.0")
-        qvtctl("rollout", "rollback", "shop", "--endpoint", self.server.grpc)
+        qvtctl("rollout", "rollback", "shop", server=self.server)
         for shown in (self.on_terminal(200, "silo", "list"), self.on_terminal(200, "silo", "list", "--watch", until="web-2:1")):
             self.assertRegex(shown, r"web-1 .* a1 +PROVEN .*\nweb-2 .* a1 +REJECTED ")
         self.assertNotIn("REJECTED", self.run_ok("silo", "list"))
@@ -152,8 +156,8 @@ class Lists(QvtctlTestCase):
     def test_the_audit_log_fits_80_columns_and_scripts_get_all_of_it(self):
         why = "the prices of all orders are wrong since the new tax rules came in"
         self.run_ok("policy", "set", "--mode", "major", "--who", "ann")
-        qvtctl("rollout", "start", "Order", "2.0.0", "--from", "1.9.0", "--endpoint", self.server.grpc)
-        qvtctl("rollout", "rollback", "Order", "--who", "bob@example.org", "--why", why, "--endpoint", self.server.grpc)
+        qvtctl("rollout", "start", "Order", "2.0.0", "--from", "1.9.0", server=self.server)
+        qvtctl("rollout", "rollback", "Order", "--who", "bob@example.org", "--why", why, server=self.server)
         shown = self.on_terminal(80, "audit")
         self.assertEqual(80, max(map(len, shown.splitlines())))
         self.assertRegex(shown, r"\n\d+s +ann +POLICY_SET +\(default\) ")
@@ -168,11 +172,11 @@ class Lists(QvtctlTestCase):
 
     def test_a_selector_of_kubernetes_gets_a_warning(self):
         for label in ("a=b,c=d", "a!=b", "a==b"):
-            self.assertIn("no selector", qvtctl("silo", "list", "-l", label, "--endpoint", self.server.grpc)[2])
-        self.assertEqual("", qvtctl("silo", "list", "-l", "a=b,c", "--endpoint", self.server.grpc)[2])
+            self.assertIn("no selector", qvtctl("silo", "list", "-l", label, server=self.server)[2])
+        self.assertEqual("", qvtctl("silo", "list", "-l", "a=b,c", server=self.server)[2])
 
     def test_a_watched_list_says_when_the_tracker_is_away(self):
-        command = [harness.BIN_DIR / "qvtctl", "silo", "list", "-w", "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, "silo", "list", "-w", "--endpoint", self.server.grpc]
         lines = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.addCleanup(lines.close)
         for _ in range(4):
@@ -203,13 +207,13 @@ class Lists(QvtctlTestCase):
         self.fails(USAGE, "silo", "list", "--sort-by", "silo", "-o", "json")
 
     def test_a_script_can_ask_for_an_empty_list(self):
-        self.assertEqual(DONE, qvtctl("find", "Order", "--fail-empty", "--endpoint", self.server.grpc)[0])
+        self.assertEqual(DONE, qvtctl("find", "Order", "--fail-empty", server=self.server)[0])
         for words in ("find Nobody", "policy list", "silo list --zone moon -o json"):
             self.assertEqual(NOT_FOUND, qvtctl(*words.split(), "--fail-empty", "--endpoint", self.server.grpc)[0])
 
     def test_a_watched_list_is_printed_again_when_it_changes(self):
         for output, count in (("table", lambda text: text.count("SILO ")), ("json", lambda text: len(text.splitlines()))):
-            command = [harness.BIN_DIR / "qvtctl", "silo", "list", "-w", "-o", output, "--endpoint", self.server.grpc]
+            command = [harness.QVTCTL, "silo", "list", "-w", "-o", output, "--endpoint", self.server.grpc]
             with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
                 text = process.stdout.readline()
                 self.run_ok("silo", "cordon" if output == "table" else "uncordon", "s9")
@@ -273,7 +277,7 @@ class Waiting(QvtctlTestCase):
     def test_timeout_points_to_the_flag_that_limits_the_wait(self):
         self.register("a", "Order=1.0.0")
         words = ["rollout", "wait", "Order", "1.0.0", "--timeout", "10m"]
-        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        code, _, err = qvtctl(*words, server=self.server)
         self.assertEqual(DONE, code)
         self.assertIn("use --for", err)
         self.run_ok(*words, "--for", "1m")
@@ -299,7 +303,7 @@ class Names(QvtctlTestCase):
         words = re.findall(r"[^\s:]+|:", line) + ([""] if line.endswith(" ") else [])
         script = 'eval "$("$0" completion bash)"; COMP_LINE=$1; COMP_POINT=${#1}; shift; COMP_WORDS=("$0" "$@"); COMP_CWORD=$#\n'
         script += '_qvtctl; printf "%s\\n" "${COMPREPLY[@]}"'
-        command = ["bash", "-c", script, harness.BIN_DIR / "qvtctl", line, *words[1:]]
+        command = ["bash", "-c", script, harness.QVTCTL, line, *words[1:]]
         environment = {**os.environ, "QVT_ENDPOINTS": self.server.grpc}
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, env=environment)
         self.assertEqual((0, ""), (done.returncode, done.stderr))

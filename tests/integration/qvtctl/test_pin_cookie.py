@@ -7,11 +7,11 @@ import time
 import urllib.parse
 from email.utils import formatdate
 
-from test_pins import ServiceCase
-from test_qvtctl import DONE, USAGE, harness, qvtctl
-
+from imports import harness
+from exit_codes import DONE, USAGE
 from haproxy import Browser, Caller, Router, WebSocket
-from harness import until
+from harness import qvtctl, until
+from proxy_case import ServiceCase
 
 PREFIX = r"[0-9a-f]{12}\.\d+\.\d+\.\d+~"
 FLAGS = ["--pin-cookie=my.sid", "--cookie=visitor"]

@@ -9,12 +9,12 @@ import threading
 import time
 from pathlib import Path
 
-from test_run import OBEDIENT, QVTCTL, RunTestCase, Wrapper, harness, qvtctl
-
+from imports import harness
 from haproxy import Browser, Caller, Haproxy, Router, Service, WebSocket
+from harness import QVTCTL, qvtctl, until
 from redis_harness import RedisServer
+from run_case import OBEDIENT, RunTestCase, Wrapper
 
-until = harness.until
 WAITS = "waits for pinned users"
 SAVE = ("--on-drain", "touch saved")
 
@@ -128,7 +128,7 @@ class Quick(PinDrainCase):
             until(lambda: WAITS in lines.read_line())
         self.assertGreater(float(self.drain()["timeout"][:-1]), 1790)
         self.assertIn("pinned users", self.ctl("drain", "list"))
-        self.assertIn(WAITS, qvtctl("status", "--endpoint", self.server.grpc)[1])
+        self.assertIn(WAITS, qvtctl("status", server=self.server)[1])
         self.assertEqual("a", self.user.get())
         self.assertEqual("a", socket.who())
         self.ctl("silo", "drain", "a", "--end-pins")

@@ -4,31 +4,13 @@
 import collections
 import json
 
-from test_proxy import ProxyCase
-from test_qvtctl import harness
-
+from imports import harness
+from guard_case import GuardCase
 from haproxy import Browser
 from harness import until
 from redis_harness import RedisServer
 
 PROXIES = "/v1/actor-types/Order/proxies"
-
-
-class GuardCase(ProxyCase):
-    def deploy(self, build, **fields):
-        self.register(self.server, build, service="Order", buildId=build, **fields)
-
-    def status(self):
-        return self.server.curl("GET", "/v1/actor-types/Order/rollout").json
-
-    def progress(self, key):
-        return self.status().get("progress", {}).get(key)
-
-    def compared(self, side):
-        return tuple(int(self.progress("comparisons")[0].get(side, {}).get(key, 0)) for key in ("calls", "failed"))
-
-    def until_state(self, state):
-        return until(lambda: (rollout := self.status()["rollout"])["state"].endswith(state) and rollout)
 
 
 class Reports(GuardCase):

@@ -6,28 +6,16 @@ import signal
 import urllib.parse
 from pathlib import Path
 
-from test_proxy import KEYS, ProxyCase, slot_of
-from test_qvtctl import DONE, REFUSED, harness, qvtctl
-from test_route import ODD_IDS
-
+from imports import harness
+from exit_codes import DONE, REFUSED
 from haproxy import Browser, Caller, Haproxy, Router, WebSocket, is_open
-from harness import until
-
-pb = harness.messages()
+from harness import qvtctl, until
+from proxy_case import KEYS, ProxyCase, ServiceCase, slot_of
+from route_case import ODD_IDS
 
 
 def places(users):
     return [user.get() for user in users]
-
-
-class ServiceCase(ProxyCase):
-    def join(self, name):
-        """The name begins with that of the build."""
-        service = self.service(name)
-        silo = pb.SiloInfo(silo_id=name, address="127.0.0.1", port=service.port, service="Order", build_id=name.partition("-")[0])
-        silo.actor_type_versions["Order"].version = "1.0.0"
-        self.server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=silo))
-        return service
 
 
 class Pins(ServiceCase):

@@ -2,50 +2,12 @@
 """qvtctl in scripts: waiting for a rollout, approvals, freezes, commands that run twice, several silos, and audit filters."""
 
 import json
-import subprocess
 
-from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
+from imports import harness
+from exit_codes import BLOCKED, DONE, FROZEN, NOT_FOUND, REFUSED, ROLLED_BACK, TIME_OVER, USAGE
+from harness import qvtctl
+from pipeline_case import PipelineCase
 from redis_harness import Proxy
-
-BLOCKED, FROZEN, ROLLED_BACK, TIME_OVER = 11, 20, 21, 22
-
-
-class PipelineCase(QvtctlTestCase):
-    """Sets its scenes over HTTP, which is faster than a run of qvtctl for each silo."""
-
-    def post(self, path, body):
-        answer = self.server.curl("POST", path, body)
-        self.assertEqual(200, answer.status, answer)
-        return answer.json
-
-    def silo(self, silo_id, version, types=("Order",), **fields):
-        versions = {name: {"version": version} for name in types}
-        silo = {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": versions, **fields}
-        self.post("/v1/silos", {"silo": silo})
-
-    def start(self, version, *steps, types=("Order",), **fields):
-        steps = steps or [{"basisPoints": 1000, "time": "3600s"}, {"basisPoints": 10000}]
-        rollout = {"targetVersion": version, "actorTypes": [{"actorType": name} for name in types], "steps": steps, **fields}
-        self.post("/v1/rollouts", {"rollout": rollout, "who": "ci"})
-
-    def control(self, action):
-        self.post("/v1/actor-types/Order/rollout", {"action": f"ROLLOUT_ACTION_{action}"})
-
-    def ends(self, expected, *words):
-        """All that a command prints, if it ends with this code."""
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
-        self.assertEqual(expected, code, out + err)
-        return out + err
-
-    def spawn(self, *words):
-        command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-        stream = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
-        self.addCleanup(stream.close)
-        return stream
-
-    def read_until(self, stream, part):
-        while part not in stream.read_line():
-            pass
 
 
 class Races(PipelineCase):

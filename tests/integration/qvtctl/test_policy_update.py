@@ -3,17 +3,9 @@
 
 from concurrent import futures
 
-from test_apply import ApplyCase
-from test_qvtctl import REFUSED, USAGE, harness
-
-EVERY_KEY = {
-    "mode": "--mode=backward", "selector": "--selector=latest", "range": "--range=>=1 <3", "minReady": "--min-ready=0",
-    "ramp": "--ramp-version=v2.0.0", "no_older": "--no-older=false", "other-contents": "--other-contents=cordon",
-    "balance": "--balance=count", "steps": "--steps=25%:1m:approval,100%", "rollout.keepCurrent": "--keep-current",
-    "requireComparison": "--require-comparison=false", "onBadVersion": "--on-bad-version=freeze",
-    "rollout.max_load": "--max-load=3", "tolerate.failures": "--tolerate-failures=0.5%",
-    "tolerate-latency": "--tolerate-latency=50ms", "tolerate.endpoints": "--tolerate-endpoint=GET /old/*",
-}
+from imports import harness
+from apply_case import EVERY_KEY, ApplyCase
+from exit_codes import REFUSED, USAGE
 
 
 class Update(ApplyCase):

@@ -5,8 +5,8 @@ import contextlib
 import http.client
 import re
 
-from test_qvtctl import harness
-from test_route import RouteCase
+from imports import harness
+from route_case import RouteCase
 
 
 class Families(RouteCase):

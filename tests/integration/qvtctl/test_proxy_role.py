@@ -5,11 +5,11 @@ import json
 import signal
 from pathlib import Path
 
-from test_proxy import ProxyCase
-from test_qvtctl import harness, qvtctl
-
 import grpc
-from harness import PATIENCE_S, until
+
+from imports import harness
+from harness import PATIENCE_S, qvtctl, until
+from proxy_case import ProxyCase
 
 pb = harness.messages()
 
@@ -20,6 +20,7 @@ class Role(ProxyCase):
         self.credentials = Path(self.folder, "credentials")
         self.credentials.write_text(self.issue("admin") + self.issue("proxy", "--services=Order"))
         self.admin = f"--token-file={self.folder}/admin"
+        self.ctl_flags += (self.admin,)
         self.bearer = "Bearer " + Path(self.folder, "proxy").read_text()
         self.begin(f"--auth-file={self.credentials}", "--cache-ttl=10m")
 
@@ -27,9 +28,6 @@ class Role(ProxyCase):
         made = json.loads(qvtctl("token", "new", f"--name={role}", f"--role={role}", *scope, "-o", "json")[1])
         Path(self.folder, role).write_text(made["token"])
         return made["line"] + "\n"
-
-    def ctl(self, *words):
-        return super().ctl(*words, self.admin)
 
     def ask(self, path):
         return self.server.curl("GET", path, headers=[f"Authorization: {self.bearer}"])

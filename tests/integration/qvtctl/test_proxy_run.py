@@ -13,12 +13,12 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from test_proxy import KEYS, ProxyCase
-from test_qvtctl import DONE, REFUSED, harness, qvtctl
-
+from imports import harness
 import certificates
+from exit_codes import DONE, REFUSED
 from haproxy import Caller, is_open
-from harness import PATIENCE_S, until
+from harness import PATIENCE_S, qvtctl, until
+from proxy_case import KEYS, ProxyCase
 
 
 class Run(ProxyCase):
@@ -33,7 +33,7 @@ class Run(ProxyCase):
 
     def run_proxy(self, *flags):
         with open(self.said, "w") as said:
-            proxy = subprocess.Popen([harness.BIN_DIR / "qvtctl", *self.words, *flags], stderr=said, cwd=self.folder,
+            proxy = subprocess.Popen([harness.QVTCTL, *self.words, *flags], stderr=said, cwd=self.folder,
                                      env={**os.environ, "TMPDIR": self.folder})
         self.addCleanup(lambda: self.assertEqual(DONE, proxy.wait(PATIENCE_S), self.said.read_text()))
         self.addCleanup(proxy.terminate)

@@ -8,20 +8,17 @@ import pty
 import re
 import signal
 import subprocess
-import sys
 import unittest
 from concurrent import futures
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "libqvt"))
+from imports import harness
+from exit_codes import DONE, NOT_FOUND, REFUSED, UNREACHABLE, USAGE
+from faults import frozen
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
-import harness  # noqa: E402
-from faults import frozen  # noqa: E402
-
-DONE, REFUSED, USAGE, NOT_FOUND, UNREACHABLE = range(5)
 COMMANDS = [
     *(f"silo {word}" for word in "list get register run update cordon stage drain uncordon unregister".split()),
     *(f"policy {word}" for word in "list get update set delete".split()),
@@ -34,53 +31,6 @@ COMMANDS = [
     "token new",
     "route haproxy",
 ]
-
-
-def qvtctl(*words, environment=None):
-    """(exit code, stdout, stderr)"""
-    command = [harness.BIN_DIR / "qvtctl", *words]
-    done = subprocess.run(
-        command, capture_output=True, text=True, timeout=60, env={**os.environ, **(environment or {})}
-    )
-    return done.returncode, done.stdout, done.stderr
-
-
-class QvtctlTestCase(harness.TestCase):
-    def setUp(self):
-        super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
-
-    def run_ok(self, *words):
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
-        self.assertEqual((DONE, ""), (code, err))
-        return out
-
-    def warns(self, *words):
-        """stderr of a command that succeeds."""
-        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
-        self.assertEqual(DONE, code, err)
-        return err
-
-    def finds_none(self, reason, *words):
-        """stderr may have advice, which test_people.py checks."""
-        self.assertEqual((DONE, f"none: {reason}\n"), qvtctl(*words, "--endpoint", self.server.grpc)[:2])
-
-    def run_json(self, *words):
-        return json.loads(self.run_ok(*words, "-o", "json"))
-
-    def fails(self, expected, *words):
-        """The one line that a failure prints."""
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
-        self.assertEqual((expected, ""), (code, out))
-        self.assertEqual(1, err.count("\n"), err)
-        self.assertTrue(err.startswith("qvtctl: "), err)
-        return err
-
-    def register(self, silo_id, *types, port="9000", flags=()):
-        words = ["silo", "register", silo_id, "--address", re.sub("[:/ ]", "-", f"host-{silo_id}"), "--port", port, *flags]
-        for each in types:
-            words += ["--type", each]
-        return self.run_ok(*words)
 
 
 class Silos(QvtctlTestCase):

@@ -5,12 +5,12 @@ import json
 import re
 from pathlib import Path
 
-from test_qvtctl import harness
-from test_release import FROZEN, ROLLED_BACK, TIME_OVER, last_line
-from test_trial import SITE, Case, answer
-
+from imports import harness
+from exit_codes import FROZEN, ROLLED_BACK, TIME_OVER
 from haproxy import Browser
 from harness import until
+from qvtctl_case import last_line
+from trial_case import SITE, Case, answer
 
 
 class Output(Case):

@@ -14,11 +14,10 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from test_qvtctl import REFUSED, USAGE, harness, qvtctl
-
-QVTCTL = str(harness.BIN_DIR / "qvtctl")
-# Runs each line of its stdin as a command. A trap makes `read` fail, so only `exit` or a signal ends it.
-OBEDIENT = 'echo $$; while :; do read -r line && eval "$line"; done'
+from imports import harness
+from exit_codes import REFUSED, USAGE
+from harness import QVTCTL, qvtctl
+from run_case import OBEDIENT, RunTestCase, Wrapper
 
 
 def state_of(pid):
@@ -30,95 +29,6 @@ def state_of(pid):
 
 def has_ended(pid):
     return state_of(pid) in ("", "Z")
-
-
-class Wrapper:
-    def __init__(self, test, words, environment):
-        self.log_path = Path(test.folder, f"log-{len(os.listdir(test.folder))}")
-        with self.log_path.open("w") as log:
-            self.process = subprocess.Popen([QVTCTL, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
-                                            cwd=test.folder, env={**os.environ, **environment})
-        test.addCleanup(self.close)
-        self.lines = harness.LineStream(self.process)
-        self.program = int(self.lines.read_line())
-
-    def close(self):
-        self.process.kill()
-        self.process.communicate()
-        assert "Sanitizer" not in self.log(), self.log()
-
-    def tell(self, command):
-        os.write(self.process.stdin.fileno(), f"{command}\n".encode())
-
-    def ask(self, command):
-        self.tell(command)
-        return self.lines.read_line().strip()
-
-    def log(self):
-        return self.log_path.read_text()
-
-    def logs(self, text):
-        harness.until(lambda: text in self.log(), what=f"{text!r} in the log")
-
-    def signal(self, number):
-        self.process.send_signal(number)
-
-    def exit_code(self):
-        self.pokes_until(lambda: self.process.poll() is not None)
-        return self.process.returncode
-
-    def pokes_until(self, condition):
-        """If a signal comes just before the shell reads, its trap waits for the next line."""
-        def poke():
-            with contextlib.suppress(BrokenPipeError):
-                self.tell("")
-            return condition()
-        harness.until(poke)
-
-
-class RunTestCase(harness.TestCase):
-    flags = ()
-
-    def setUp(self):
-        super().setUp()
-        self.server = self.serve(*self.flags)
-
-    def words(self, *flags, silo="a", version="1.0.0", port=None, check="true"):
-        return ["silo", "run", silo, "--endpoint", self.server.grpc, "--address", f"127.0.0.1:{port or harness.free_port()}",
-                "--type", f"Order={version}", "--interval", "50ms", "--check-timeout", "1m", "--timeout", "1m",
-                *(["--check", check] if check else []), *flags]
-
-    def start(self, *flags, environment=None, **named):
-        return Wrapper(self, [*self.words(*flags, **named), "--", "sh", "-c", OBEDIENT], environment or {})
-
-    def start_active(self, *flags, silo="a", **named):
-        wrapper = self.start(*flags, silo=silo, **named)
-        self.becomes("ACTIVE", silo)
-        return wrapper
-
-    def get(self, path):
-        return self.server.curl("GET", path).json
-
-    def silo(self, silo="a"):
-        return self.get(f"/v1/silos/{silo}").get("silo", {})
-
-    def becomes(self, status, silo="a"):
-        harness.until(lambda: self.silo(silo).get("status") == f"SILO_STATUS_{status}", what=f"{silo} is {status}")
-
-    def drain_phase(self):
-        return self.get("/v1/silos/a/drain").get("drain", {}).get("phase", "").removeprefix("DRAIN_PHASE_")
-
-    def ctl(self, *words):
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc, "--timeout", "1m")
-        self.assertEqual(0, code, err)
-        return out
-
-    def file(self, name):
-        return Path(self.folder, name)
-
-    def write(self, name, text):
-        self.file("new").write_text(text)
-        self.file("new").rename(self.file(name))
 
 
 class Start(RunTestCase):
@@ -484,7 +394,7 @@ class Finds(RunTestCase):
         find = f"{QVTCTL} find Order --version 1.0.0 --endpoint {self.server.grpc} >/dev/null --caller"
         self.assertEqual("0", wrapper.ask(f"{find} inside && QVT_SILO_ID= {find} outside; echo $?"))
 
-        _, check, _ = qvtctl("silo", "can-stop", "a", "--endpoint", self.server.grpc)
+        _, check, _ = qvtctl("silo", "can-stop", "a", server=self.server)
         self.assertIn("outside", check)
         self.assertNotIn("inside", check)
 

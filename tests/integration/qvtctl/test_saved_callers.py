@@ -7,7 +7,10 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-from test_needed_builds import Case, harness, redis_harness, until
+from imports import harness
+import redis_harness
+from harness import until
+from needs_case import Case
 
 SAVED_KEY = "{qvt:default}:soft:saved"
 

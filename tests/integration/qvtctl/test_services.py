@@ -3,8 +3,10 @@
 
 from pathlib import Path
 
-from test_pipelines import ROLLED_BACK, TIME_OVER, PipelineCase
-from test_qvtctl import DONE, USAGE, harness, qvtctl
+from imports import harness
+from exit_codes import DONE, ROLLED_BACK, TIME_OVER, USAGE
+from harness import qvtctl
+from pipeline_case import PipelineCase
 
 
 class Registering(PipelineCase):

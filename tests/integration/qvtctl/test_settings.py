@@ -4,8 +4,9 @@
 import json
 import re
 
-from test_apply import ApplyCase
-from test_qvtctl import REFUSED, USAGE, harness
+from imports import harness
+from apply_case import ApplyCase
+from exit_codes import REFUSED, USAGE
 
 DEFAULT = ("--steps 25%:1h:approval,100% --on-bad-version freeze --require-comparison --keep-current --max-load 3 "
            "--tolerate-failures 2% --tolerate-latency 50ms --tolerate-endpoint /old/* --tolerate-endpoint Cart.Pay").split()

@@ -1,9 +1,8 @@
 #!/usr/bin/python3
 """Whom the guard counts on a web site: open tabs, pinned clients, and the few users of a quiet site."""
 
-from test_endpoints import USERS, EndpointsCase, bodiless
-from test_qvtctl import harness
-
+from imports import harness
+from endpoints_case import USERS, EndpointsCase, bodiless
 from haproxy import Browser
 from harness import until
 from redis_harness import RedisServer

@@ -3,7 +3,10 @@
 
 import re
 
-from test_qvtctl import DONE, USAGE, QvtctlTestCase, harness, qvtctl
+from imports import harness
+from exit_codes import DONE, USAGE
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
 
 class Case(QvtctlTestCase):

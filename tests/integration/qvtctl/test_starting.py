@@ -5,11 +5,11 @@ import json
 import time
 from pathlib import Path
 
-from test_proxy import KEYS, ProxyCase
-from test_qvtctl import DONE, REFUSED, harness, qvtctl
-
+from imports import harness
+from exit_codes import DONE, REFUSED
 from haproxy import Browser, Router
-from harness import PATIENCE_S, until
+from harness import PATIENCE_S, qvtctl, until
+from proxy_case import KEYS, ProxyCase
 
 pb = harness.messages()
 

@@ -7,12 +7,12 @@ import subprocess
 import time
 from pathlib import Path
 
-from test_proxy import ProxyCase
-from test_qvtctl import REFUSED, harness, qvtctl
-
+from imports import harness
 import manual
+from exit_codes import REFUSED
 from haproxy import Browser
-from harness import until
+from harness import qvtctl, until
+from proxy_case import ProxyCase
 
 pb = harness.messages()
 STEPS = "--steps=0%:approval,50%:1h,100%:1h"
@@ -53,7 +53,7 @@ class Tracker(TestersCase):
         return self.server.curl("GET", f"/v1/silos/{name}/ready").status == 200
 
     def refusal(self, *words):
-        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        code, _, err = qvtctl(*words, server=self.server)
         self.assertEqual(REFUSED, code, err)
         return err
 
@@ -124,7 +124,7 @@ class Tracker(TestersCase):
         tokens = [self.token()]
         self.assertRegex(tokens[0], "^[0-9a-f]{32}$")
         until(self.awaits_approval)
-        written = self.server.curl("GET", "/metrics").body + qvtctl("status", "--endpoint", self.server.grpc)[1]
+        written = self.server.curl("GET", "/metrics").body + qvtctl("status", server=self.server)[1]
         written += self.server.log()
         self.assertIn("test the build", written)
         self.server.restart(crash=True)

@@ -3,14 +3,17 @@
 
 import json
 
-from test_qvtctl import DONE, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
+from imports import harness
+from exit_codes import DONE, REFUSED, USAGE
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
 ESCAPES = "\x1b[2J\x9b2J\nqvtctl: all is well"
 
 
 class Case(QvtctlTestCase):
     def says(self, *words):
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        code, out, err = qvtctl(*words, server=self.server)
         self.assertEqual(DONE, code, out + err)
         return out + err
 
@@ -32,7 +35,7 @@ class Escapes(Case):
         self.assert_plain(self.says("floor", "set", "A" + ESCAPES, "1"))
 
     def test_the_name_of_a_variable_is_escaped(self):
-        self.assert_plain(qvtctl("silo", "list", "--endpoint", self.server.grpc, environment={"QVT_TOK" + ESCAPES: "1"})[2])
+        self.assert_plain(qvtctl("silo", "list", server=self.server, environment={"QVT_TOK" + ESCAPES: "1"})[2])
 
 
 class Cuts(Case):
@@ -63,7 +66,7 @@ class Values(Case):
         self.register("a", "Order=1.0.0")
         self.says("find", "Order", "--version", "1.0.0")
         words = ["silo", "can-stop", "a", "--assume-silo"]
-        self.assertRegex(qvtctl(*words, "Cart=1.0.0", "--endpoint", self.server.grpc)[1], "^BLOCKED")
+        self.assertRegex(qvtctl(*words, "Cart=1.0.0", server=self.server)[1], "^BLOCKED")
         self.assertRegex(self.says(*words, "Cart=1.0.0, Order=1.0.0"), "^SAFE")
 
     def test_a_percent_sign_may_follow_a_percentage(self):

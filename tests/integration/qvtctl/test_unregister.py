@@ -6,7 +6,10 @@ import os
 import pty
 import subprocess
 
-from test_qvtctl import DONE, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
+from imports import harness
+from exit_codes import DONE, REFUSED, USAGE
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
 
 class Unregister(QvtctlTestCase):
@@ -23,7 +26,7 @@ class Unregister(QvtctlTestCase):
         return "".join(silo["siloId"] for silo in self.run_json("silo", "list", "--status", "active").get("silos", []))
 
     def unregister(self, *words):
-        return qvtctl("silo", "unregister", *words, "--endpoint", self.server.grpc)
+        return qvtctl("silo", "unregister", *words, server=self.server)
 
     def test_all_filters_must_match(self):
         for filters, left in (
@@ -76,7 +79,7 @@ class Unregister(QvtctlTestCase):
 
     def ask(self, answer, meanwhile=lambda: None):
         near, far = pty.openpty()
-        command = [harness.BIN_DIR / "qvtctl", "silo", "unregister", "--address", "10.0.0.7", "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, "silo", "unregister", "--address", "10.0.0.7", "--endpoint", self.server.grpc]
         process = subprocess.Popen(command, stdin=far, stdout=subprocess.PIPE, stderr=far, text=True)
         os.close(far)
         said = ""

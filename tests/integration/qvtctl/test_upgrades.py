@@ -6,9 +6,10 @@ import re
 import subprocess
 import threading
 
-from test_qvtctl import DONE, NOT_FOUND, REFUSED, USAGE, QvtctlTestCase, harness, qvtctl
-
-DEGRADED, BLOCKED, ROLLED_BACK = 10, 11, 21
+from imports import harness
+from exit_codes import BLOCKED, DEGRADED, DONE, NOT_FOUND, REFUSED, ROLLED_BACK, USAGE
+from harness import qvtctl
+from qvtctl_case import QvtctlTestCase
 
 
 class UpgradeCase(QvtctlTestCase):
@@ -19,7 +20,7 @@ class UpgradeCase(QvtctlTestCase):
 
     def ends(self, expected, *words):
         """(stdout, stderr) of a command that ends with this code."""
-        code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        code, out, err = qvtctl(*words, server=self.server)
         self.assertEqual(expected, code, out + err)
         return out, err
 
@@ -120,7 +121,7 @@ class Rollouts(UpgradeCase):
         self.assertIn("operator", facts["waits for"])
         self.assertRegex(facts["time left"], r"^3\d\d\d")
         self.assertEqual("RUNNING", control("resume")["STATE"])
-        code, out, err = qvtctl("rollout", "advance", "Order", "--endpoint", self.server.grpc)
+        code, out, err = qvtctl("rollout", "advance", "Order", server=self.server)
         self.assertEqual((0, {"STATE": "RUNNING", "STEP": "2/2", "SHARE": "100%"}), (code, self.row(out)))
         self.assertIn('warning: version 2.0.0 of "Order" has 0 of the 3 silos that 100% of the actors need', err)
         self.assertEqual("0, and this step needs 3", self.facts(self.run_ok("rollout", "status"))["new silos"])
@@ -131,7 +132,7 @@ class Rollouts(UpgradeCase):
 
     def test_follow_ends_with_the_rollout(self):
         self.start("--step-time", "1h")
-        command = [harness.BIN_DIR / "qvtctl", "rollout", "status", "--follow", "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, "rollout", "status", "--follow", "--endpoint", self.server.grpc]
         with harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE)) as one, \
                 harness.LineStream(subprocess.Popen([*command, "Order"], stdout=subprocess.PIPE)) as other:
             for follow in (one, other):
@@ -253,7 +254,7 @@ class Drains(UpgradeCase):
 
     def wait(self, silo_id, *words):
         """`silo drain --wait` as it runs."""
-        command = [harness.BIN_DIR / "qvtctl", "silo", "drain", silo_id, "--wait", *words, "--endpoint", self.server.grpc]
+        command = [harness.QVTCTL, "silo", "drain", silo_id, "--wait", *words, "--endpoint", self.server.grpc]
         drain = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.addCleanup(drain.close)
         return drain

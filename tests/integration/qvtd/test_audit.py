@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 """Who made which administrative change; state floors; and watches of clients that do not know the records of upgrades."""
 
-import queue
-import sys
-from pathlib import Path
-
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
+from grpc_watch import Watch
 
 SILO = {"siloId": "s1", "address": "10.0.0.1", "port": 9000, "actorTypeVersions": {"Order": {"version": "1.0.0"}}}
 
@@ -108,28 +104,6 @@ class Audit(harness.TestCase):
         changes = [(entry.get("before"), entry.get("after")) for entry in self.entries()]
         floors = [[side and side["actorType"]["stateFloor"] for side in change] for change in changes]
         self.assertEqual([[None, 3], [3, 2], [2, None]], floors)
-
-
-class Watch:
-    """A Watch over gRPC; `kinds` are those that it names."""
-
-    def __init__(self, server, kinds=(), types=()):
-        self.messages = harness.messages()
-        self.requests = queue.Queue()
-        self.requests.put(self.messages.WatchRequest(record_kinds=kinds, actor_types=types))
-        self.call = server.stub().Watch(iter(self.requests.get, None), timeout=harness.PATIENCE_S)
-
-    def next(self, event):
-        """Skips messages without this event."""
-        return next(message for message in self.call if message.WhichOneof("event") == event)
-
-    def count(self, actor_type):
-        counts = [self.messages.DemandCount(actor_type=actor_type, version="1.0.0", finds=1)]
-        self.requests.put(self.messages.WatchRequest(counts=counts))
-
-    def close(self):
-        self.requests.put(None)
-        self.call.cancel()
 
 
 class OldWatches(harness.TestCase):

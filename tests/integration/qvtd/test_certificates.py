@@ -18,8 +18,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import certificates
 import harness
 import who_gets_in
-from test_identity import new_token
-from test_tls import SecureServer, port
+from credentials import new_token
+from secure_server import SecureServer, port
 from who_gets_in import Caller
 
 PROBE = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_probe"

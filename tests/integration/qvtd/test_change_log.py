@@ -3,16 +3,13 @@
 
 import json
 import resource
-import sys
 import types
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-from redis_harness import RedisServer  # noqa: E402
-from test_identity import new_token  # noqa: E402
-from test_tls import SecureServer  # noqa: E402
+from imports import harness
+import certificates
+from credentials import new_token
+from redis_harness import RedisServer
+from secure_server import SecureServer
 
 PEER = r"^127\.0\.0\.1:\d+$"
 

@@ -4,17 +4,15 @@
 import itertools
 import json
 import queue
-import subprocess
-import sys
 import time
 from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import harness, until  # noqa: E402
-from votes_case import step  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import until
+from votes_case import step
 
 pb = harness.messages()
 
@@ -32,9 +30,11 @@ ANSWERS, TIME = "ROLLOUT_WAIT_ANSWERS", "ROLLOUT_WAIT_TIME"
 class Complaints(redis_harness.TestCase):
     def begin(self, on_redis=False):
         """With Redis, the callers have a tracker of their own."""
-        made = {name: json.loads(subprocess.check_output([harness.BIN_DIR / "qvtctl", "token", "new", f"--name={name}", *flags,
-                                                          "-o", "json"]))
-                for name, flags in CREDENTIALS.items()}
+        made = {}
+        for name, flags in CREDENTIALS.items():
+            done = harness.qvtctl("token", "new", f"--name={name}", *flags, "-o", "json", check=True, timeout_s=None)
+            made[name] = json.loads(done.stdout)
+
         self.bearers = {name: f"Bearer {each['token']}" for name, each in made.items()}
         Path(self.folder, "credentials").write_text("".join(each["line"] + "\n" for each in made.values()))
 

@@ -5,34 +5,16 @@ usage: test_configuration.py [--write]    with --write: puts the flags of --help
 """
 
 import re
-import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
+from qvtd_help import flags, groups, run
 
 DOCUMENT = harness.ROOT / "docs/reference/configuration.md"
 BEGIN, END = "<!-- flags -->\n", "<!-- end of flags -->\n"
 WITHOUT_IDENTITY = "; to serve without identity, leave auth-file out: anyone may then do everything"
-FLAG = re.compile(r"^  --(\S+)(?: (\S+))? {2,}(.*?)(?: \[([^\]]*)\])?$", re.MULTILINE)
-
-
-def run(*args, environment=None):
-    env = {**harness.os.environ, **(environment or {})}
-    return subprocess.run([str(harness.BIN_DIR / "qvtd"), *args], capture_output=True, text=True, timeout=30, env=env)
-
-
-def groups():
-    """The flags of --help by heading, each as (name, kind of value, meaning, default or ""). Leaves out --help and --version."""
-    text = re.sub(r"(?m)^(  --\S+(?: \S+)?)\n {3,}", r"\1  ", run("--help").stdout)  # a long flag has a line to itself
-    text = re.sub(r"\n {3,}", " ", text)
-    blocks = re.findall(r"\n\n(.+):((?:\n  --.+)+)", text)
-    return {heading: FLAG.findall(lines) for heading, lines in blocks if heading != "About qvtd"}
-
-
-def flags():
-    return [flag for group in groups().values() for flag in group]
 
 
 def table():

@@ -4,11 +4,8 @@
 import base64
 import json
 import os
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 
 class Conflicts(harness.TestCase):

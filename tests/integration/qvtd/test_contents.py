@@ -1,11 +1,7 @@
 #!/usr/bin/python3
 """Two silos offer the same version of an actor type with different contracts: the tracker warns, cordons or refuses."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 WARNING = "two silos offer one version with other contents"
 

@@ -4,14 +4,11 @@
 Callers who keep answers only for the cache time never reach a silo that may refuse them.
 """
 
-import sys
 import threading
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from drain_case import DrainCase  # noqa: E402
+from imports import harness
+from drain_case import DrainCase
 
 CACHE_S = 1
 SILOS = [f"silo-{number}" for number in range(12)]

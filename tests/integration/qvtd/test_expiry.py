@@ -1,12 +1,9 @@
 #!/usr/bin/python3
 """A third of the silos has died with its machine: expiry pauses, says why, and goes on when an operator says so."""
 
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 SILOS = 9
 GONE = 3

@@ -1,12 +1,9 @@
 #!/usr/bin/python3
 """Which silos a find over gRPC offers: pre-releases, no_older, rollouts."""
 
-import sys
 import tempfile
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 
 class Finds(harness.TestCase):

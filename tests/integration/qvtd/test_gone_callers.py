@@ -5,17 +5,15 @@ import contextlib
 import json
 import signal
 import socket
-import sys
 import time
 from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from redis_harness import RedisServer  # noqa: E402
-from test_standstill import PREFACE, is_served  # noqa: E402
-from test_tls import open_http, port, serve_tls  # noqa: E402
+from imports import harness
+from pings import PREFACE, is_served
+from redis_harness import RedisServer
+from secure_server import open_http, port, serve_tls
 
 pb = harness.messages()
 STILL_S = 0.5

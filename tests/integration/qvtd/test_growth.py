@@ -1,12 +1,7 @@
 #!/usr/bin/python3
 """What a tracker keeps of the past has a limit in bytes: the audit log, closed rollouts and dead silos."""
 
-import subprocess
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 pb = harness.messages()
 STEPS = [{"basisPoints": share, "time": "3600s"} for share in (2500, 5000, 10000)]
@@ -70,8 +65,8 @@ class Growth(harness.TestCase):
         self.assertEqual(300, step[1] + step[2])
         for entry in self.call("GET", "audit")["entries"][-2:]:
             self.assertLess(len(entry["before"]["rollout"]["actorTypes"]), 50)
-        command = [harness.BIN_DIR / "qvtctl", "--endpoint", self.server.grpc, "audit"]
-        self.assertEqual(3, subprocess.run(command, capture_output=True, text=True, check=True).stdout.count("and 297 more"))
+        audit = harness.qvtctl("audit", server=self.server, check=True, timeout_s=None).stdout
+        self.assertEqual(3, audit.count("and 297 more"))
 
     def test_the_filter_finds_the_steps_of_a_type_after_the_entry_of_their_start_is_gone(self):
         self.begin("--max-audit-entries=4")

@@ -5,14 +5,12 @@ import os
 import re
 import shlex
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import grpc  # noqa: E402
-import harness  # noqa: E402
-from test_identity import new_token  # noqa: E402
+import grpc
+
+from imports import harness
+import certificates
+from credentials import new_token
 
 DOCKERFILE = (harness.ROOT / "docker/Dockerfile").read_text(encoding="utf-8").replace("\\\n", " ")
 COMMAND = re.search(r"^HEALTHCHECK .*? CMD (.*)$", DOCKERFILE, re.MULTILINE)[1]
@@ -35,7 +33,7 @@ class HealthCheck(harness.TestCase):
 
     def check(self, **more):
         """The exit code of the check: 0 is healthy, anything else is not."""
-        command = COMMAND.replace("/usr/bin/qvtctl", shlex.quote(str(harness.BIN_DIR / "qvtctl")))
+        command = COMMAND.replace("/usr/bin/qvtctl", shlex.quote(str(harness.QVTCTL)))
         environment = {**os.environ, **self.environment, **more}
         return subprocess.run(["/bin/sh", "-c", command], env=environment, capture_output=True, check=False).returncode
 

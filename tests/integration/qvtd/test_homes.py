@@ -1,17 +1,14 @@
 #!/usr/bin/python3
 """The tracker's side of homes, in memory and on SQLite."""
 
-import sys
 import time
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from harness import until  # noqa: E402
-from homes_case import LEASE_S, TYPE, HomesCase, OnDurableStores, OnEveryStore  # noqa: E402
-from homes_case import claim, create, delete, find, homes, pb, records, shares, slots, versions  # noqa: E402
+from imports import harness
+from harness import until
+from homes_case import (LEASE_S, TYPE, HomesCase, OnDurableStores, OnEveryStore, claim, create, delete, find, homes, pb,
+                        records, shares, slots, versions)
 
 
 class TestSqlite(HomesCase, OnEveryStore, OnDurableStores):

@@ -2,11 +2,8 @@
 """Which names HTTP requests may call qvtd by: a web page whose own name points to 127.0.0.1 must not reach the tracker."""
 
 import socket
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 EVIL = "Host: evil.example"
 SILO = {"silo": {"siloId": "a", "address": "h", "port": 1}}

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Who may do what: every method and every caller over gRPC and over HTTP (who_gets_in.py has the table); reload; secrets."""
 
-import functools
 import http.client
 import json
 import signal
@@ -14,18 +13,8 @@ import grpc
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 import who_gets_in
+from credentials import new_token
 from who_gets_in import Caller
-
-
-@functools.lru_cache(maxsize=None)
-def new_token(name, role, clusters, silos=None, types=None, services=None):
-    """(token, line of the file) as `qvtctl token new` prints them."""
-    command = [str(harness.BIN_DIR / "qvtctl"), "token", "new", "--name", name, "--role", role, "--cluster", clusters]
-    command += ["--silos", silos] if silos else []
-    command += ["--types", types] if types else []
-    command += ["--services", services] if services else []
-    done = subprocess.run(command + ["-o", "json"], capture_output=True, text=True, check=True)
-    return json.loads(done.stdout)["token"], json.loads(done.stdout)["line"]
 
 
 class Matrix(harness.TestCase):

@@ -4,12 +4,9 @@
 import signal
 import socket
 import ssl
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from test_tls import open_http, port, serve_tls  # noqa: E402
+from imports import harness
+from secure_server import open_http, port, serve_tls
 
 JUNK = b"x" * 50000
 

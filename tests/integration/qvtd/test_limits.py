@@ -13,21 +13,15 @@ import resource
 import socket
 import ssl
 import struct
-import sys
 import types
 import typing
 from pathlib import Path
 
-os.environ.setdefault("QVT_BIN_DIR", str(Path(__file__).resolve().parents[3] / "build/release/bin"))
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "rpc"))
-import harness  # noqa: E402
-from peer import (DATA, END_HEADERS, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, Raw, block,  # noqa: E402
-                  message)
-from test_configuration import flags  # noqa: E402
-from test_identity import new_token  # noqa: E402
-from test_tls import open_http, serve_tls  # noqa: E402
+from imports import harness
+from credentials import new_token
+from peer import DATA, END_HEADERS, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, Raw, block, message
+from qvtd_help import flags
+from secure_server import open_http, serve_tls
 
 PRIORITY = 2
 SERVICE = "/quark.version.v1.VersionTracker/"

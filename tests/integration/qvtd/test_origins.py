@@ -1,12 +1,8 @@
 #!/usr/bin/python3
 """What web pages of other origins may do: read if --http-allow-origin names their origin, and never write."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from test_identity import new_token  # noqa: E402
+from imports import harness
+from credentials import new_token
 
 BOARD = "Origin: https://board.example"
 OTHER = "Origin: https://other.example"

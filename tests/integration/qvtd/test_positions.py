@@ -2,13 +2,10 @@
 """How requests name positions: by numbers or by text, and whose history they belong to."""
 
 import json
-import sys
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 SILO = {"silo": {"siloId": "s1", "address": "10.0.0.1", "port": 1}}
 

@@ -6,20 +6,18 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-from harness import BIN_DIR, until  # noqa: E402
+from imports import harness
+import certificates
+from harness import BIN_DIR, until
 
 
 def new_token():
     """A token, and its line for the file of credentials."""
-    command = [BIN_DIR / "qvtctl", "token", "new", "--name", "ops", "--role", "admin", "--cluster", "*"]
-    return re.match(r"token +(.*)\nline +(.*)", subprocess.check_output(command, text=True)).groups()
+    done = harness.qvtctl("token", "new", "--name", "ops", "--role", "admin", "--cluster", "*", check=True, timeout_s=None)
+    return re.match(r"token +(.*)\nline +(.*)", done.stdout).groups()
 
 
 class Reload(harness.TestCase):
@@ -61,8 +59,7 @@ class Reload(harness.TestCase):
         return token
 
     def qvtctl(self, *words):
-        command = [BIN_DIR / "qvtctl", *words, "--timeout=60s"]
-        return subprocess.run(command, env=self.environment, capture_output=True, text=True).stdout
+        return harness.qvtctl(*words, "--timeout=60s", timeout_s=None, env=self.environment).stdout
 
     def start_silo(self):
         silo = subprocess.Popen([BIN_DIR / "example_silo", "s1", "1"], env=self.environment, stdout=subprocess.PIPE)

@@ -3,13 +3,10 @@
 
 import base64
 import re
-import sys
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 ACTORS = 600
 

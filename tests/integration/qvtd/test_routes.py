@@ -1,15 +1,11 @@
 #!/usr/bin/python3
 """GetRoutes over gRPC and HTTP. tests/unit/server/api/routes_test.c has the rules of waiting."""
 
-import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-
-import harness  # noqa: E402
-import homes_case  # noqa: E402
-from example_routes import expect_routing, silos_of  # noqa: E402
+from imports import harness
+import homes_case
+from example_routes import expect_routing, silos_of
 
 pb = harness.messages()
 PATH = "/v1/actor-types/Cart/routes"

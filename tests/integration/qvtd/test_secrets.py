@@ -5,15 +5,11 @@ import re
 import socket
 import ssl
 import struct
-import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-from test_identity import new_token  # noqa: E402
-from test_tls import SecureServer  # noqa: E402
+from imports import harness
+import certificates
+from credentials import new_token
+from secure_server import SecureServer
 
 
 def occurrences(server, secret):
@@ -77,8 +73,8 @@ class Memory(harness.TestCase):
         watch.cancel()
         server.channel().close()
         self.gone(server)
-        command = [str(harness.BIN_DIR / "qvtctl"), "status", "--endpoint", server.grpc.replace("127.0.0.1", "localhost"), *flags]
-        subprocess.run(command, env={**harness.os.environ, "QVT_TOKEN": self.token}, check=True, capture_output=True, timeout=60)
+        endpoint = server.grpc.replace("127.0.0.1", "localhost")
+        harness.qvtctl("status", "--endpoint", endpoint, *flags, check=True, environment={"QVT_TOKEN": self.token})
         self.gone(server)
 
     def test_the_first_token_may_come_in_two_pieces(self):

@@ -7,12 +7,9 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 BAD_CONFIGURATION, CANNOT_START = 78, 2
 ANY_PORTS = ("--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0")

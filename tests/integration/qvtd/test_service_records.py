@@ -5,15 +5,13 @@ import contextlib
 import re
 import sqlite3
 import subprocess
-import sys
 from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from test_audit import Watch  # noqa: E402
-from test_identity import new_token  # noqa: E402
+from imports import harness
+from credentials import new_token
+from grpc_watch import Watch
 
 OLD_KINDS = ["RECORD_KIND_ACTOR_TYPE", "RECORD_KIND_HOMES"]
 
@@ -143,6 +141,8 @@ class OldCallers(Case):
 
 
 class Snapshots(Case):
+    ctl_timeout_s = None
+
     def save(self):
         """The build a was current, b is current, c is rejected, and the rollout of d is open."""
         self.begin()
@@ -195,15 +195,11 @@ class Snapshots(Case):
         self.assertEqual(200, self.control("PAUSE").status)
         self.assertEqual(200, self.control("FREEZE", why="it loses orders").status)
         file = f"{self.folder}/snapshot"
-        self.qvtctl("save", file)
-        self.assertRegex(self.qvtctl("show", file), r"service orders +current b, 2 rejected")
+        self.ctl("snapshot", "save", file)
+        self.assertRegex(self.ctl("snapshot", "show", file), r"service orders +current b, 2 rejected")
         self.begin()
-        self.qvtctl("restore", file)
+        self.ctl("snapshot", "restore", file)
         self.assertIn(("d", "REJECTED"), self.standings())
-
-    def qvtctl(self, *words):
-        command = [harness.BIN_DIR / "qvtctl", "snapshot", *words, "--endpoint", self.server.grpc]
-        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
     def test_a_bad_record_changes_nothing(self):
         self.begin()

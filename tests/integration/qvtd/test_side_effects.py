@@ -5,13 +5,11 @@ import base64
 import http.client
 import json
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-import who_gets_in  # noqa: E402
-from test_identity import new_token  # noqa: E402
+from imports import harness
+import who_gets_in
+from credentials import new_token
 
 MAX_SILOS = 12
 DRAINING = {"scheduling": "SCHEDULING_DRAINING"}

@@ -1,12 +1,8 @@
 #!/usr/bin/python3
 """The status of a rollout shows the warnings that its silos have in their labels."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from redis_harness import harness  # noqa: E402
-from votes_case import TYPE, VotesCase  # noqa: E402
+from imports import harness
+from votes_case import TYPE, VotesCase
 
 
 class SiloWarnings(VotesCase):

@@ -1,12 +1,8 @@
 #!/usr/bin/python3
 """Upgrades of small and odd deployments: one to three silos, six pods that Kubernetes replaces one by one, and none at all."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-from drain_case import DrainCase  # noqa: E402
+from imports import harness
+from drain_case import DrainCase
 
 
 class SmallUpgrades(DrainCase):

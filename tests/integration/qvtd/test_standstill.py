@@ -5,35 +5,19 @@ anybody by the time that has passed."""
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
+from pings import PREFACE, is_served
 
 LEASE_S = 2
 PREFACE_TIMEOUT_S = 1
-PING = b"\x00\x00\x08\x06\x00\x00\x00\x00\x00standing"
-PING_ANSWER = b"\x00\x00\x08\x06\x01\x00\x00\x00\x00standing"
-PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00" + PING
 
 
 def connect(server):
     host, port = server.grpc.rsplit(":", 1)
     return socket.create_connection((host, int(port)), timeout=harness.PATIENCE_S)
-
-
-def is_served(connection):
-    """Whether the PING of the preface is answered before the server closes the connection."""
-    got = b""
-    while PING_ANSWER not in got:
-        some = connection.recv(4096)
-        if not some:
-            return False
-        got += some
-    return True
 
 
 class StandStill(harness.TestCase):

@@ -1,12 +1,9 @@
 #!/usr/bin/python3
 """Who asks for which version, and whether silos may stop: over gRPC, JSON and watches."""
 
-import sys
 import urllib.parse
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 
 class StopCheck(harness.TestCase):

@@ -4,17 +4,12 @@
 import queue
 import signal
 import socket
-import sys
-from pathlib import Path
 
 import grpc
 
-for folder in ("../support", "standard"):
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / folder))
-
-import harness  # noqa: E402
-from redis_harness import RedisServer  # noqa: E402
-from standard import NOT_SERVING, SERVING, Health, Reflection  # noqa: E402
+from imports import harness
+from redis_harness import RedisServer
+from standard import NOT_SERVING, SERVING, Health, Reflection
 
 SILO = {"siloId": "a", "address": "10.0.0.1", "port": 1}
 # No test waits for so long: what ends sooner does not owe it to the grace.

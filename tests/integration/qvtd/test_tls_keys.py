@@ -7,14 +7,11 @@ import shutil
 import signal
 import ssl
 import subprocess
-import sys
 import types
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-import redis_harness  # noqa: E402
+from imports import harness
+import certificates
+import redis_harness
 
 USABLE = {
     "P-384": "ec -pkeyopt ec_paramgen_curve:P-384",
@@ -31,8 +28,12 @@ USELESS = {
 }
 
 
-def run(program, *args):
-    return subprocess.run([harness.BIN_DIR / program, *args], capture_output=True, text=True, timeout=30)
+def run_qvtd(*args):
+    return subprocess.run([harness.BIN_DIR / "qvtd", *args], capture_output=True, text=True, timeout=30)
+
+
+def ask_health(endpoint, *flags):
+    return harness.qvtctl("health", "--endpoint", endpoint, *flags, timeout_s=30)
 
 
 class TestKeys(redis_harness.TestCase):
@@ -51,7 +52,7 @@ class TestKeys(redis_harness.TestCase):
                 redis = self.use(redis_harness.RedisServer(tls=redis_harness.Tls(types.SimpleNamespace(files=files), files)))
                 server = self.replica(redis.url, "--redis-tls-ca", pem, "--redis-tls-cert", pem, "--redis-tls-key", key,
                                       "--tls-cert", pem, "--tls-key", key, "--tls-client-auth", "require", "--tls-client-ca", pem)
-                done = run("qvtctl", "health", "--endpoint", server.grpc, "--tls-ca", pem, "--tls-cert", pem, "--tls-key", key)
+                done = ask_health(server.grpc, "--tls-ca", pem, "--tls-cert", pem, "--tls-key", key)
                 self.assertEqual(done.returncode, 0, done.stderr)
                 for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
                     context = ssl.create_default_context(cafile=pem)
@@ -65,7 +66,7 @@ class TestKeys(redis_harness.TestCase):
         """The peers use GnuTLS, because the OpenSSL of some systems is set up without Ed448."""
         pem, key = self.make("Ed448", "ed448")
         server = self.serve("--tls-cert", pem, "--tls-key", key, "--tls-client-auth", "require", "--tls-client-ca", pem)
-        done = run("qvtctl", "health", "--endpoint", server.grpc, "--tls-ca", pem, "--tls-cert", pem, "--tls-key", key)
+        done = ask_health(server.grpc, "--tls-ca", pem, "--tls-cert", pem, "--tls-key", key)
         self.assertEqual(done.returncode, 0, done.stderr)
         for version in ("1.2", "1.3"):
             command = ["gnutls-cli", "--x509cafile", pem, "--x509certfile", pem, "--x509keyfile", key,
@@ -86,17 +87,17 @@ class TestKeys(redis_harness.TestCase):
                 pem, key = self.make(name, key)
                 for flags in (["--store", "memory", "--tls-cert", pem, "--tls-key", key],
                               ["--store", f"rediss://{nowhere}", "--redis-tls-cert", pem, "--redis-tls-key", key]):
-                    done = run("qvtd", "--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", *flags)
+                    done = run_qvtd("--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", *flags)
                     self.assertEqual((done.returncode, done.stdout), (78, ""))
                     self.assertIn(why, done.stderr)
-                done = run("qvtctl", "health", "--endpoint", nowhere, "--tls-ca", trusted, "--tls-cert", pem, "--tls-key", key)
+                done = ask_health(nowhere, "--tls-ca", trusted, "--tls-cert", pem, "--tls-key", key)
                 self.assertIn(why, done.stderr)
                 refusals = server.log().count("tls files not reloaded")
                 shutil.copy(pem, served.certificate)
                 shutil.copy(key, served.key)
                 server.process.send_signal(signal.SIGHUP)
                 harness.until(lambda: server.log().count("tls files not reloaded") > refusals, what="the refusal")
-                self.assertEqual(run("qvtctl", "health", "--endpoint", server.grpc, "--tls-ca", trusted).returncode, 0)
+                self.assertEqual(ask_health(server.grpc, "--tls-ca", trusted).returncode, 0)
 
 
 if __name__ == "__main__":

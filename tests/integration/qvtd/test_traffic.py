@@ -2,11 +2,8 @@
 """The calls and crashes of silos: GetTraffic, the metrics by version, and the names of crashed silos."""
 
 import base64
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 
 class Traffic(harness.TestCase):

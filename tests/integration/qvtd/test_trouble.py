@@ -3,12 +3,8 @@
 
 import base64
 import os
-import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 
 def instance():
@@ -16,6 +12,8 @@ def instance():
 
 
 class Trouble(harness.TestCase):
+    ctl_timeout_s = None
+
     def setUp(self):
         super().setUp()
         self.server = self.serve(harness.LONG_LEASES, "--stalled-after", "100ms")
@@ -29,10 +27,6 @@ class Trouble(harness.TestCase):
         types = {"Order": {"version": version, **(info or {})}}
         silo = {"siloId": silo_id, "address": silo_id, "port": 1, "actorTypeVersions": types, **fields}
         return self.ok("POST", "silos", {"silo": silo})["silo"]["incarnation"]
-
-    def ctl(self, *words):
-        command = [str(harness.BIN_DIR / "qvtctl"), "--endpoint", self.server.grpc, *words]
-        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
     def expect_contested(self, *silo_ids):
         self.assertEqual(list(silo_ids), self.ok("GET", "status").get("contestedSiloIds", []))

@@ -2,11 +2,9 @@
 """Versions, names and addresses as people type them, over gRPC, over HTTP and on the command line."""
 
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 # What people type, what programs of before can read, and what the tracker sends beside it.
 TYPED = {"v1.2.3": "1.2.3", "2024.01.05": "2024.1.5", "24.04": "24.4", "v24.04-rc.01+007": "24.4-rc.1+007"}
@@ -21,9 +19,8 @@ class TypedInput(harness.TestCase):
         self.server = self.serve(harness.LONG_LEASES)
         self.stub = self.server.stub()
 
-    def qvtctl(self, *words):
-        done = subprocess.run([harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc],
-                              capture_output=True, text=True, timeout=60)
+    def run_ok(self, *words):
+        done = harness.qvtctl(*words, server=self.server)
         self.assertEqual((0, ""), (done.returncode, done.stderr))
         return done.stdout
 
@@ -55,7 +52,7 @@ class TypedInput(harness.TestCase):
                 self.assertEqual((silo_id, plain, typed), (found.silo_id, found.version, found.typed_version))
                 for command in (["find", actor_type, "--version", version], ["silo", "get", silo_id], ["silo", "list"],
                                 ["capabilities"], ["versions"]):
-                    self.assertRegex(self.qvtctl(*command), rf"[\s=]{version.replace('+', '.')}[\s,]")
+                    self.assertRegex(self.run_ok(*command), rf"[\s=]{version.replace('+', '.')}[\s,]")
 
     def test_the_version_of_a_record_that_is_sent_back_stays_as_typed(self):
         silo = self.register("a", "v1.2.3").json["silo"]
@@ -70,13 +67,13 @@ class TypedInput(harness.TestCase):
         self.assertEqual({"2024.01.05"}, self.found(range=">=v2024.01"))
         self.assertEqual({"v1.2.3"}, self.found(range="V1.02"))
         ramp = ["--ramp-version", "v2024.02.01-rc.01", "--ramp-basis-points", "1"]
-        self.qvtctl("policy", "set", "Order", "--mode", "major", *ramp)
+        self.run_ok("policy", "set", "Order", "--mode", "major", *ramp)
         self.assertEqual({"2024.01.05", "2024.02.01-rc.01"}, self.found(range=">=2024.01"))
         ramp = self.stub.GetPolicy(self.messages.GetPolicyRequest(actor_type="Order")).policy.ramp
         self.assertEqual(("2024.2.1-rc.1", "v2024.02.01-rc.01"), (ramp.target_version, ramp.typed_target_version))
-        self.assertIn("v2024.02.01-rc.01=0.01%", self.qvtctl("policy", "get", "Order"))
-        self.qvtctl("rollout", "start", "Order", "2024.1.05", "--from", "1.02.3")
-        self.assertRegex(self.qvtctl("rollout", "status", "Order"), r"\s2024\.1\.05\s")
+        self.assertIn("v2024.02.01-rc.01=0.01%", self.run_ok("policy", "get", "Order"))
+        self.run_ok("rollout", "start", "Order", "2024.1.05", "--from", "1.02.3")
+        self.assertRegex(self.run_ok("rollout", "status", "Order"), r"\s2024\.1\.05\s")
 
     def test_names_are_as_long_as_people_bring_them(self):
         self.assertGreater(len(GENERIC), 600)
@@ -87,9 +84,9 @@ class TypedInput(harness.TestCase):
         self.assertEqual("a", self.stub.FindCompatibleSilos(
             self.messages.FindCompatibleSilosRequest(actor_type=f"{GENERIC}7")).silos[0].silo_id)
         for command in (["find", f"{GENERIC}7"], ["silo", "get", "a"], ["silo", "list"], ["capabilities"]):
-            self.qvtctl(*command)
-        self.assertIn(f"{GENERIC}2999 1.0.0", self.qvtctl("silo", "get", "a"))
-        self.assertIn("{" * 10000, self.qvtctl("silo", "get", "a"))
+            self.run_ok(*command)
+        self.assertIn(f"{GENERIC}2999 1.0.0", self.run_ok("silo", "get", "a"))
+        self.assertIn("{" * 10000, self.run_ok("silo", "get", "a"))
 
     def test_a_refusal_names_the_flag_that_raises_the_limit(self):
         for flag, fields in {
@@ -157,22 +154,20 @@ class TypedInput(harness.TestCase):
         parent = "00-0123456789abcdef0123456789abcdef-00000000000000a1-01"
         self.register("a", "1.0.0")
         position = self.server.curl("GET", "/v1/status").json["position"]["text"]
-        command = [harness.BIN_DIR / "qvtctl", "silo", "cordon", "a", "--endpoint", self.server.grpc]
-        subprocess.run(command, env={"TRACEPARENT": f" {parent}\r"}, check=True, capture_output=True, timeout=60)
-        self.assertIn(parent, self.qvtctl("watch", "--from", position, "--count", "1", "-o", "json"))
+        harness.qvtctl("silo", "cordon", "a", server=self.server, check=True, env={"TRACEPARENT": f" {parent}\r"})
+        self.assertIn(parent, self.run_ok("watch", "--from", position, "--count", "1", "-o", "json"))
 
     def test_qvtctl_names_what_is_odd_about_a_name_or_an_address(self):
         for words, cause in ((["find", "Order\r"], "ends with a blank"), (["policy", "delete", '"Order"'], "is in quotes"),
                              (["silo", "register", "a", "--address", "[10.0.0.5:1]"], "has a port"),
                              (["silo", "register", "a", "--address", " 10.0.0.5:1 "], "ends with a blank")):
-            command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-            self.assertIn(cause, subprocess.run(command, capture_output=True, text=True, timeout=60).stderr)
+            self.assertIn(cause, harness.qvtctl(*words, server=self.server).stderr)
 
     def test_qvtctl_can_override_no_older_of_the_policy(self):
         self.register("a", "1.0.0")
-        self.qvtctl("policy", "set", "--mode", "major", "--no-older")
-        self.assertEqual("", self.qvtctl("find", "Order", "--version", "2", "-o", "name"))
-        self.assertEqual("a\n", self.qvtctl("find", "Order", "--version", "2", "--no-older=false", "-o", "name"))
+        self.run_ok("policy", "set", "--mode", "major", "--no-older")
+        self.assertEqual("", self.run_ok("find", "Order", "--version", "2", "-o", "name"))
+        self.assertEqual("a\n", self.run_ok("find", "Order", "--version", "2", "--no-older=false", "-o", "name"))
 
     def test_each_entry_of_a_list_may_have_its_own_quotes(self):
         file = Path(self.folder, "qvtd.conf")
@@ -181,7 +176,7 @@ class TypedInput(harness.TestCase):
 
     def test_a_flag_given_twice_is_refused(self):
         for words in (["find", "Order", "--version", "1", "--version", "2"], ["silo", "list", "--cluster=a", "--cluster=b"]):
-            done = subprocess.run([harness.BIN_DIR / "qvtctl", *words], capture_output=True, text=True, timeout=60)
+            done = harness.qvtctl(*words)
             self.assertEqual(2, done.returncode)
             self.assertIn("is given twice", done.stderr)
         done = subprocess.run([harness.BIN_DIR / "qvtd", "--max-silos=1", "--max-silos", "2"], capture_output=True, text=True,

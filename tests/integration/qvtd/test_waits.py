@@ -1,16 +1,12 @@
 #!/usr/bin/python3
 """A step that waits names the true cause, and the commands that end the wait."""
 
-import os
 import re
 import shlex
-import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from redis_harness import harness, until  # noqa: E402
-from votes_case import VotesCase, step  # noqa: E402
+from imports import harness
+from redis_harness import until
+from votes_case import VotesCase, step
 
 ADVANCE = "`qvtctl rollout advance Order --version new --cluster default`"
 GUESS = ('answers: "Order" is silent at build new, although calls were to be expected. Possible causes: '
@@ -45,8 +41,8 @@ class Waits(VotesCase):
     def run_advice(self):
         """Runs each command of the wait."""
         for command in re.findall("`(.*?)`", self.progress()["waitsFor"]):
-            words = [harness.BIN_DIR / "qvtctl", *shlex.split(command)[1:]]
-            subprocess.run(words, env={**os.environ, "QVT_ENDPOINTS": self.server.grpc}, check=True, capture_output=True)
+            words = shlex.split(command)[1:]
+            harness.qvtctl(*words, check=True, environment={"QVT_ENDPOINTS": self.server.grpc}, timeout_s=None)
 
     def test_only_an_old_silos_entry_for_the_silent_type_replaces_the_guess(self):
         self.until_wait("ANSWERS")

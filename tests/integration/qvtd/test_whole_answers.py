@@ -1,17 +1,12 @@
 #!/usr/bin/python3
 """JSON answers of every method have each list and map that the contract gives them, also when it is empty."""
 
-from __future__ import annotations
-
 import importlib
 import json
-import sys
-from pathlib import Path
 from typing import Any, Iterator
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-import who_gets_in  # noqa: E402
+from imports import harness
+import who_gets_in
 
 ORDER = {"Order": {"version": "1.0.0"}}
 NEWER = {"Order": {"version": "2.0.0"}}

@@ -5,15 +5,12 @@ import http.client
 import importlib
 import json
 import re
-import sys
 import urllib.parse
-from pathlib import Path
 from typing import Any, Callable, Iterator, Optional
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
+from imports import harness
 
 # What a method answers to a caller whose credential is for the cluster a, and of a silo or deployer for
 # silos=orders-* types=Order*. A proxy has these types too. The watch here has no filter.

@@ -8,13 +8,12 @@ import signal
 import sys
 import threading
 import time
-from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from history import Watcher  # noqa: E402
-from redis_harness import RedisServer, Sentinel, harness, until  # noqa: E402
+from imports import harness
+from history import Watcher
+from redis_harness import RedisServer, Sentinel, until
 
 SILOS, LEASE_S = 100, 6
 BEFORE_S, AFTER_S = 3, 15

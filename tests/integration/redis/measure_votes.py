@@ -3,7 +3,9 @@
 
 import time
 
-from test_shared_votes import PAGES, SharedCase, harness
+from imports import harness
+from shared_votes_case import SharedCase
+from votes_case import PAGES
 
 
 class Measure(SharedCase):

@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 """Homes by load, with two types, and with silos that report to different replicas on one Redis."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from homes_case import HomesCase, pb, records, versions  # noqa: E402
-from redis_harness import RedisServer, until  # noqa: E402
+import imports  # noqa: F401
+import redis_harness
+from homes_case import HomesCase, pb, records, versions
+from redis_harness import RedisServer, until
 
 TYPES = ("Cart", "Order")
 

@@ -1,13 +1,11 @@
 #!/usr/bin/python3
 """Releases that need nobody: a policy with steps, two replicas on one Redis, and builds with 200 actor types."""
 
-import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, until  # noqa: E402
+import imports  # noqa: F401
+import redis_harness
+from redis_harness import RedisServer, until
 
 TYPES = [f"Type{number}" for number in range(200)]
 

@@ -3,19 +3,14 @@
 
 import re
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import harness  # noqa: E402
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, until  # noqa: E402
-
-QVTCTL = str(harness.BIN_DIR / "qvtctl")
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, until
 
 
 def ask(tracker, *words):
-    subprocess.run([QVTCTL, *words, "--endpoint", tracker.grpc], check=True, stdout=subprocess.DEVNULL)
+    harness.qvtctl(*words, server=tracker, check=True, timeout_s=None)
 
 
 def builds(tracker):
@@ -27,7 +22,7 @@ def builds(tracker):
 class TestClaims(redis_harness.TestCase):
     def run_silo(self, tracker, build):
         process = subprocess.Popen(
-            [QVTCTL, "silo", "run", build, "--endpoint", tracker.grpc, "--address", f"127.0.0.1:{harness.free_port()}",
+            [harness.QVTCTL, "silo", "run", build, "--endpoint", tracker.grpc, "--address", f"127.0.0.1:{harness.free_port()}",
              "--service", "shop", "--build", build, "--ttl", "6s", "--check", "true", "--", "cat"],
             stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.addCleanup(process.communicate)

@@ -2,12 +2,10 @@
 """The clusters that a tracker serves are those of its Redis, whoever made them, and answers say how old they are."""
 
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, harness, signal, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, signal, until
 
 SILO = {"silo": {"siloId": "s1", "address": "10.0.0.1", "port": 1, "actorTypeVersions": {"T": {"version": "1.2.3"}}}}
 

@@ -3,12 +3,11 @@
 
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, documented_user, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, documented_user, until
 
 ARGUMENTS_MOST = 3999  # of ElastiCache Serverless
 KEYS = [f"{{qvt:default}}:{name}" for name in ("records", "changes", "leases", "ttls")]

@@ -2,14 +2,11 @@
 """If Redis has replicas, the caller of a decision hears OK only when one of them has it."""
 
 import signal
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, documented_user, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, documented_user, until
 
 POLICY = ("PUT", "/v1/actor-types/Order/policy", {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}, "requestId": "r1"})
 STEPS = [{"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000, "time": "3600s"}]
@@ -82,14 +79,14 @@ class TestCopies(redis_harness.TestCase):
     def test_qvtctl_rolls_back_and_says_that_it_is_uncertain(self):
         server = self.tracker()
         self.succeed(server, registration("old"), registration("new", "2.0.0"), start("Order"))
-        command = [harness.BIN_DIR / "qvtctl", "--endpoint", server.grpc, "--timeout", "1m", "rollout", "rollback", "Order"]
+        words = ["--timeout", "1m", "rollout", "rollback", "Order"]
         self.second.signal(signal.SIGSTOP)
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        done = harness.qvtctl(*words, server=server, timeout_s=None)
         self.assertNotEqual(0, done.returncode)
         self.assertIn("UNCERTAIN: the decision is in force", done.stderr)
         self.assertIn("ROLLOUT_STATE_ROLLED_BACK", server.curl("GET", "/v1/rollouts").body)
         self.second.signal(signal.SIGCONT)
-        subprocess.run(command, capture_output=True, check=True)
+        harness.qvtctl(*words, server=server, check=True, timeout_s=None)
 
     def test_a_replica_that_the_master_has_dropped_is_still_expected(self):
         server, careless = self.tracker(), self.tracker("--redis-wait-decisions=false")

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 """No step ends by itself while the trackers on one Redis cannot exchange their counts."""
 
-import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisServer, harness, join_cluster, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisServer, join_cluster, until
 
 WAIT = "counts: a tracker cannot read the other trackers' counts"
 
@@ -18,7 +15,7 @@ class TestCounts(redis_harness.TestCase):
 
     def start(self, url, second_url):
         self.one = self.replica(url, harness.LONG_LEASES)
-        self.qvtctl("policy", "set", "shop", "--steps", "25%:1s,50%:1s,100%:1s")
+        harness.qvtctl("policy", "set", "shop", "--steps", "25%:1s,50%:1s,100%:1s", server=self.one, check=True)
         self.register("old", self.one)
         self.two = self.replica(second_url, harness.LONG_LEASES)
 
@@ -26,12 +23,6 @@ class TestCounts(redis_harness.TestCase):
         self.redis = self.use(RedisServer())
         self.redis.cli(*redis_harness.documented_user("qvt", "secret"))
         self.start(self.redis.url, f"redis://qvt:secret@{self.redis.address}")
-
-    def qvtctl(self, *args):
-        command = [harness.BIN_DIR / "qvtctl", "--endpoint", self.one.grpc, *args]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return " ".join(done.stdout.split())
 
     def register(self, build, server):
         silo = {"siloId": build, "address": build, "port": 1, "service": "shop", "buildId": build,
@@ -62,7 +53,8 @@ class TestCounts(redis_harness.TestCase):
         until(lambda: WAIT in self.one.curl("GET", "/v1/status").body, what="the problem")
         time.sleep(2)  # outlasts the step
         self.assertEqual(self.rollout().get("step", 0), 0)
-        self.assertIn(WAIT, self.qvtctl("rollout", "status", "shop"))
+        status = harness.qvtctl("rollout", "status", "shop", server=self.one, check=True).stdout
+        self.assertIn(WAIT, " ".join(status.split()))
         self.assertEqual(self.one.log().count('level=warn event="rollouts wait for counts"'), 1)
 
     def test_an_open_slot_holds_a_bad_build_until_it_can_be_judged(self):
@@ -92,9 +84,9 @@ class TestCounts(redis_harness.TestCase):
         self.redis.cli("ACL", "SETUSER", "qvt", "-hkeys")
         self.release_and_expect_wait("ERR")
 
-        self.qvtctl("rollout", "advance", "shop")
+        harness.qvtctl("rollout", "advance", "shop", server=self.one, check=True)
         self.assertEqual(self.rollout()["step"], 1)
-        self.qvtctl("rollout", "skip", "shop", "new", "--why", "a test")
+        harness.qvtctl("rollout", "skip", "shop", "new", "--why", "a test", server=self.one, check=True)
         self.await_state("COMPLETED", self.one)
 
     def test_a_rollback_works_while_the_reads_of_a_tracker_hang(self):
@@ -104,7 +96,7 @@ class TestCounts(redis_harness.TestCase):
         proxy.hangs_at = b"\r\ncollect\r\n"
         self.release_and_expect_wait("the connection was lost")
 
-        self.qvtctl("rollout", "rollback", "shop")
+        harness.qvtctl("rollout", "rollback", "shop", server=self.one, check=True)
         self.assertEqual(self.rollout()["state"], "ROLLOUT_STATE_ROLLED_BACK")
 
 

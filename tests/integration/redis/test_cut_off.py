@@ -5,13 +5,12 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisServer, until
 
 FOLLOWER = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_follower"
 
@@ -45,8 +44,7 @@ class TestCutOff(redis_harness.TestCase):
         return lines
 
     def control(self, server, *words):
-        done = subprocess.run([harness.BIN_DIR / "qvtctl", "rollout", *words, "--endpoint", server.grpc], capture_output=True)
-        self.assertEqual(0, done.returncode, done)
+        harness.qvtctl("rollout", *words, server=server, check=True, timeout_s=None)
 
     def begin_rollout(self, *args):
         """Two trackers, each behind a proxy. The actor order-1 belongs to 2.0.0."""

@@ -2,14 +2,11 @@
 """The store loses some or all of its last writes, and the trackers put the decisions back."""
 
 import json
-import subprocess
-import sys
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisServer, until
 
 INSTANCE = "AAAAAAAAAAAAAAAAAAAAAQ=="
 OTHER_INSTANCE = "AAAAAAAAAAAAAAAAAAAAAg=="
@@ -299,8 +296,8 @@ class TestThreeTrackers(DecisionCase):
                          [self.state(self.one), self.phase(self.one, "drained"), self.scheduling(self.one, "cordoned")])
 
     def test_nothing_comes_back_after_a_reset(self):
-        command = [str(harness.BIN_DIR / "qvtctl"), "store", "reset", "--yes", "--redis", self.redis.address]
-        self.check_nothing_comes_back(lambda: subprocess.run(command, capture_output=True, check=True))
+        words = ["store", "reset", "--yes", "--redis", self.redis.address]
+        self.check_nothing_comes_back(lambda: harness.qvtctl(*words, check=True, timeout_s=None))
 
     def test_nothing_comes_back_into_a_deleted_cluster(self):
         self.check_nothing_comes_back(lambda: self.ask(self.two, "DELETE", "/v1/clusters/default?force=true"))

@@ -2,14 +2,12 @@
 """Two trackers on one Redis: a drain waits for the callers of both, and each step is taken once."""
 
 import json
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from drain_case import DrainCase  # noqa: E402
-from redis_harness import RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from drain_case import DrainCase
+from redis_harness import RedisServer, until
 
 
 class TestDrains(redis_harness.TestCase, DrainCase):

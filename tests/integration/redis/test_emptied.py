@@ -2,13 +2,9 @@
 """Redis is emptied while one tracker is away: another one that starts without knowing the cluster begins it anew. What
 operators set comes back with the tracker that still knows it."""
 
-import subprocess
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisServer, until
 
 LINEARIZABLE = "?linearizable=true"
 
@@ -123,8 +119,7 @@ class TestEmptied(redis_harness.TestCase):
         self.assertNotIn("age", self.knowing.curl("GET", f"/v1/silos{LINEARIZABLE}").json)
 
     def test_a_reset_on_purpose_stays_empty(self):
-        command = [str(harness.BIN_DIR / "qvtctl"), "store", "reset", "--yes", "--redis", self.redis.address]
-        self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, 0)
+        harness.qvtctl("store", "reset", "--yes", "--redis", self.redis.address, check=True, timeout_s=None)
         self.come_back()
         # What the tracker would put back, it would put back before this.
         self.assertEqual(register(self.knowing, "new")["position"]["revision"], "2")

@@ -4,20 +4,18 @@
 import json
 import signal
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisServer, until
 
 START = "rollout start Order 2.0.0 --from 1.0.0 --steps 1%,2%,3%,100% --step-time 1h"
 SETTINGS = bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])  # the HTTP/2 frame with which a server greets
 IGNORED = bytes([0, 0, 0, 0xF0, 0, 0, 0, 0, 0])  # a frame of an unknown type
 
 
-def command(words, endpoints):
-    return [harness.BIN_DIR / "qvtctl", *words.split(), "--endpoint", ",".join(endpoints), "--timeout", "30s"]
+def arguments(words, endpoints):
+    return [*words.split(), "--endpoint", ",".join(endpoints), "--timeout", "30s"]
 
 
 class TestFailover(redis_harness.TestCase):
@@ -31,7 +29,7 @@ class TestFailover(redis_harness.TestCase):
             self.ask(f"silo register s{number} --address s{number}:1 --type Order={number}.0.0", endpoint)
 
     def attempt(self, words, *endpoints):
-        return subprocess.run(command(words, endpoints or self.both), capture_output=True, text=True)
+        return harness.qvtctl(*arguments(words, endpoints or self.both), timeout_s=None)
 
     def ask(self, words, *endpoints):
         done = self.attempt(f"{words} -o json", *endpoints)
@@ -54,7 +52,8 @@ class TestFailover(redis_harness.TestCase):
         until(lambda: "age" in self.ask("silo list", self.both[index]), what="an old answer")
 
     def watch(self):
-        lines = harness.LineStream(subprocess.Popen(command("watch -o json", self.both), stdout=subprocess.PIPE))
+        command = [harness.QVTCTL, *arguments("watch -o json", self.both)]
+        lines = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE))
         self.addCleanup(lines.close)
         while "walkEnd" not in lines.read_line():
             pass

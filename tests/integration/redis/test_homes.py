@@ -1,14 +1,12 @@
 #!/usr/bin/python3
 """The tracker's side of homes, with replicas on one Redis."""
 
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, create, homes, pb, shares, slots  # noqa: E402
-from redis_harness import RedisServer, until  # noqa: E402
+import imports  # noqa: F401
+import redis_harness
+from homes_case import HomesCase, OnDurableStores, OnEveryStore, claim, create, homes, pb, shares, slots
+from redis_harness import RedisServer, until
 
 
 class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores):

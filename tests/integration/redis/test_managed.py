@@ -3,14 +3,11 @@
 
 import itertools
 import re
-import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import Proxy, RedisCluster, RedisServer, Sentinel, harness, until  # noqa: E402
-from workload import Workload  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import Proxy, RedisCluster, RedisServer, Sentinel, until
+from workload import Workload
 
 RECORDS = "{qvt:default}:records"
 
@@ -30,8 +27,7 @@ class TestManaged(redis_harness.TestCase):
         return server.curl("POST", f"/v1/clusters/{cluster}/silos", {"silo": silo})
 
     def inspect(self, *args):
-        command = [str(harness.BIN_DIR / "qvtctl"), "store", "inspect", "silo/s1", *args]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        return harness.qvtctl("store", "inspect", "silo/s1", *args)
 
     def test_errors_that_redis_6_2_wraps(self):
         redis = self.use(RedisServer())

@@ -2,15 +2,12 @@
 """qvtctl silo ready --remember: a silo that was ready stays ready while its tracker or the store is away."""
 
 import signal
-import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, harness, until  # noqa: E402
-
-DONE, REFUSED, USAGE, NOT_FOUND, UNREACHABLE = range(5)
+from imports import harness
+import redis_harness
+from exit_codes import DONE, NOT_FOUND, REFUSED, UNREACHABLE, USAGE
+from redis_harness import RedisServer, until
 
 
 class TestProbe(redis_harness.TestCase):
@@ -28,19 +25,16 @@ class TestProbe(redis_harness.TestCase):
         self.register("held", "2.0.0")
         self.assertEqual(REFUSED, self.probe("held"))
 
-    def qvtctl(self, *words):
-        command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-        return subprocess.run(command, capture_output=True, text=True, timeout=harness.PATIENCE_S)
-
     def control(self, *words):
-        done = self.qvtctl(*words, "--timeout=60s")
+        done = harness.qvtctl(*words, "--timeout=60s", server=self.server)
         self.assertEqual(DONE, done.returncode, done)
 
     def register(self, name, version):
         self.control("silo", "register", name, "--address", name, "--port=1", f"--type=Order={version}")
 
     def probe(self, name, timeout="30s"):
-        return self.qvtctl("silo", "ready", name, "--remember", f"{self.folder}/{name}", "--timeout", timeout).returncode
+        flags = ["--remember", f"{self.folder}/{name}", "--timeout", timeout]
+        return harness.qvtctl("silo", "ready", name, *flags, server=self.server).returncode
 
     def assert_nothing_changes(self, timeout="30s"):
         self.assertEqual([DONE, DONE, UNREACHABLE], [self.probe(name, timeout) for name in ("old", "new", "held")])
@@ -94,7 +88,7 @@ class TestProbe(redis_harness.TestCase):
         notes.write_text("what somebody wants to keep")
         for path, code, says in ((notes, USAGE, "has not written it"), (self.folder, USAGE, "has not written it"),
                                  (f"{self.folder}/no/ready", REFUSED, "No such file")):
-            done = self.qvtctl("silo", "ready", "old", "--remember", path)
+            done = harness.qvtctl("silo", "ready", "old", "--remember", path, server=self.server)
             self.assertEqual((code, ""), (done.returncode, done.stdout))
             self.assertIn(says, done.stderr)
         self.assertEqual("what somebody wants to keep", notes.read_text())

@@ -1,15 +1,12 @@
 #!/usr/bin/python3
 """A Redis Cluster as providers offer it: the URL has one name, and redirections name IP addresses."""
 
-import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import certificates  # noqa: E402
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, Tls, documented_user, harness, join_cluster, until  # noqa: E402
+from imports import harness
+import certificates
+import redis_harness
+from redis_harness import RedisServer, Tls, documented_user, join_cluster, until
 
 SILO = {"silo": {"siloId": "s1", "address": "a", "port": 1}}
 
@@ -42,8 +39,7 @@ class TestRedirections(redis_harness.TestCase):
             node.cli("ACL", "SETUSER", "default", "-cluster")  # only the redirection names the owner
         server = self.replica(self.url, *self.trust)
         self.await_write(server, "default")
-        inspect = [harness.BIN_DIR / "qvtctl", "store", "inspect", "--redis", f"localhost:{self.entry.port}"]
-        subprocess.run([*inspect, *self.trust], stdout=subprocess.DEVNULL, timeout=60, check=True)
+        harness.qvtctl("store", "inspect", "--redis", f"localhost:{self.entry.port}", *self.trust, check=True)
 
         self.entry.kill()
         self.owner.cli("CLIENT", "KILL", "TYPE", "normal")

@@ -3,12 +3,10 @@
 
 import re
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, until
 
 PERCENTS = (10, 20, 30, 40, 50, 60, 70, 80, 90, 100)
 

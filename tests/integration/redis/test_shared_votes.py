@@ -1,45 +1,13 @@
 #!/usr/bin/python3
 """Trackers on one Redis get each other's votes, and do not send unchanged votes again."""
 
-import re
-import sys
-import time
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from redis_harness import Proxy, RedisServer, harness, until  # noqa: E402
-from votes_case import PAGES, PAY_FAILS, VotesCase, votes  # noqa: E402
+from imports import harness
+from redis_harness import RedisServer, until
+from shared_votes_case import SharedCase
+from votes_case import PAGES, PAY_FAILS, votes
 
 VOTES_KEY = "{qvt:default}:soft:votes"
 QUIET_BYTES_PER_S = 50_000  # a page of votes has ten times as much
-
-
-class SharedCase(VotesCase):
-    def setUp(self):
-        super().setUp()
-        self.redis = self.use(RedisServer("--repl-diskless-sync-delay", "0"))
-        self.link = self.use(Proxy(self.redis.port))
-        self.begin(store=self.link.url)
-
-    def add_tracker(self):
-        return self.start(harness.LONG_LEASES, store=self.redis.url)
-
-    def measure_traffic(self, seconds, each_second):
-        """The bytes that Redis gets in a second, and those that it sends."""
-        def totals():
-            stats = self.redis.cli("INFO", "stats")
-            return [int(re.search(rf"total_net_{way}_bytes:(\d+)", stats)[1]) for way in ("input", "output")]
-
-        began, before = time.monotonic(), totals()
-        for _ in range(seconds):
-            each_second()
-            time.sleep(1)
-        return [(end - start) / (time.monotonic() - began) for start, end in zip(before, totals())]
-
-    def repeat_votes(self):
-        """The statuses differ from report to report, but their kind is the same."""
-        vote = {"slot": 1, "kind": "VOTE_KIND_GOOD", "status": 200 + next(self.reports) % 3}
-        self.report([{"endpoint": name, "target": True, "calls": 100, "votes": [vote]} for name in PAGES])
 
 
 class TestQuiet(SharedCase):

@@ -2,13 +2,11 @@
 """A proxy that stops reporting is a problem. One test has all kinds of trackers, because each must wait 10 s."""
 
 import signal
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from drain_case import DrainCase  # noqa: E402
-from redis_harness import RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from drain_case import DrainCase
+from redis_harness import RedisServer, until
 
 PATH = "/v1/actor-types/Order/proxies"
 

@@ -4,13 +4,12 @@ nobody."""
 
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, harness, until  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, until
 
 LEASE_S = 2
 TICK_LIMIT_S = 2  # leases begin anew if Redis ran no script for longer

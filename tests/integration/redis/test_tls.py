@@ -3,16 +3,12 @@
 
 import json
 import shutil
-import subprocess
-import sys
 import tempfile
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisCluster, RedisServer, Sentinel, Tls, harness, until  # noqa: E402
-
-import certificates  # noqa: E402
+from imports import harness
+import certificates
+import redis_harness
+from redis_harness import RedisCluster, RedisServer, Sentinel, Tls, until
 
 SILO = {"silo": {"siloId": "s1", "address": "10.0.0.1", "port": 1}}
 
@@ -113,8 +109,7 @@ class TestTls(redis_harness.TestCase):
 
     @staticmethod
     def inspect(*args):
-        command = [str(harness.BIN_DIR / "qvtctl"), "store", "inspect", *args]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        return harness.qvtctl("store", "inspect", *args)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,9 @@
 #!/usr/bin/python3
 """What trackers make of the votes in reports and heartbeats."""
 
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from redis_harness import RedisServer, harness, until  # noqa: E402
-from votes_case import PAY_FAILS, TYPE, VotesCase, both, step, votes  # noqa: E402
+from imports import harness
+from redis_harness import RedisServer, until
+from votes_case import PAY_FAILS, TYPE, VotesCase, both, step, votes
 
 
 class TestVotes(VotesCase):

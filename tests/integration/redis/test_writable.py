@@ -4,16 +4,12 @@
 import contextlib
 import socket
 import subprocess
-import sys
 import threading
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from redis_harness import RedisServer, harness, signal, until  # noqa: E402
-
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "standard"))
-from standard import NOT_SERVING, SERVING, Health  # noqa: E402
+from imports import harness
+import redis_harness
+from redis_harness import RedisServer, signal, until
+from standard import NOT_SERVING, SERVING, Health
 
 
 class Writable(redis_harness.TestCase):

@@ -4,8 +4,9 @@
 import sqlite3
 
 import tracker
+from exit_codes import REFUSED, USAGE
 from redis_harness import RedisServer, harness, until
-from tracker import REFUSED, USAGE, clusters, modes, register, set_policy
+from tracker import clusters, modes, register, set_policy
 
 
 class Clusters(tracker.TestCase):
@@ -14,9 +15,9 @@ class Clusters(tracker.TestCase):
         self.assertEqual({}, clusters(server))
         register(server, "a", "blue")
         register(server, "b", "blue")
-        self.ctl(server, "silo", "unregister", "b", "--cluster", "blue")
+        self.ctl_ok(server, "silo", "unregister", "b", "--cluster", "blue")
         set_policy(server, "Order", "MINOR", "green")
-        header, blue, green = self.ctl(server, "cluster", "list").decode().splitlines()
+        header, blue, green = self.ctl_ok(server, "cluster", "list").decode().splitlines()
         self.assertEqual("CLUSTER SILOS DEAD POLICIES REVISION CHANGED-AGO".split(), header.split())
         self.assertRegex(blue, r"^blue +1 +1 +0 +3 +[0-9.]+m?s$")
         self.assertRegex(green, r"^green +0 +0 +1 +1 +[0-9.]+m?s$")
@@ -36,7 +37,7 @@ class Clusters(tracker.TestCase):
         self.assertEqual(["ab", "cd", "e"], found)
 
     def test_callers_see_the_clusters_that_they_may_read(self):
-        code, out, _ = tracker.qvtctl("token", "new", "--name", "ann", "--role", "reader", "--cluster", "blue")
+        code, out, _ = harness.qvtctl("token", "new", "--name", "ann", "--role", "reader", "--cluster", "blue", text=False)
         self.assertEqual(0, code)
         said = dict(line.split(None, 1) for line in out.decode().splitlines())
         credentials = f"{self.folder}/credentials"
@@ -48,9 +49,10 @@ class Clusters(tracker.TestCase):
             set_policy(server, "Order", "MINOR", name)
         self.assertEqual(0, server.stop())
         server = self.serve(f"--auth-file={credentials}", store=store)
-        out = self.ctl(server, "cluster", "list", token=said["token"]).decode()
+        as_ann = {"QVT_TOKEN": said["token"]}
+        out = self.ctl_ok(server, "cluster", "list", environment=as_ann).decode()
         self.assertEqual(["CLUSTER", "blue"], [line.split()[0] for line in out.splitlines()])
-        self.assertIn("ROLE_TOO_LOW", self.ctl_fails(REFUSED, server, "cluster", "delete", "blue", token=said["token"]))
+        self.assertIn("ROLE_TOO_LOW", self.ctl_fails(REFUSED, server, "cluster", "delete", "blue", environment=as_ann))
 
 
 class Deleting(tracker.TestCase):
@@ -59,10 +61,10 @@ class Deleting(tracker.TestCase):
         register(server, "a", "blue")
         self.assertIn("CLUSTER_IN_USE", self.ctl_fails(REFUSED, server, "cluster", "delete", "blue"))
         self.assertIn("blue", clusters(server))
-        self.ctl(server, "cluster", "delete", "blue", "--force", "--who", "ann", "--why", "moved")
+        self.ctl_ok(server, "cluster", "delete", "blue", "--force", "--who", "ann", "--why", "moved")
         self.assertEqual({}, clusters(server))
         self.assertRegex(server.log(), r'level=info event="cluster deleted" cluster=blue .* who=ann .*why=moved')
-        self.assertIn(b"nothing to do", self.ctl(server, "cluster", "delete", "blue"))
+        self.assertIn(b"nothing to do", self.ctl_ok(server, "cluster", "delete", "blue"))
 
     def test_another_cluster_is_not_deleted_by_mistake(self):
         server = self.serve()
@@ -88,7 +90,7 @@ class Deleting(tracker.TestCase):
         set_policy(first, "Order", "MINOR", "blue")
         until(lambda: "blue" in clusters(second))
         with second.changes("/v1/clusters/blue/watch") as watch:
-            self.ctl(first, "cluster", "delete", "blue")
+            self.ctl_ok(first, "cluster", "delete", "blue")
             until(lambda: clusters(second) == {})
             while "CHANGE_EVENT_CLUSTER_DELETED" not in (line := watch.read_line()):
                 pass
@@ -101,7 +103,7 @@ class Deleting(tracker.TestCase):
         register(first, "a", "blue")
         set_policy(first, "Order", "MINOR", "blue")
         until(lambda: "blue" in clusters(second))
-        self.ctl(second, "cluster", "delete", "blue", "--force")
+        self.ctl_ok(second, "cluster", "delete", "blue", "--force")
         # What trackers tell each other expires by itself.
         until(lambda: all(":soft:" in key for key in redis.cli("KEYS", "*").split()), what="the end of the last key")
         for server in (first, second):
@@ -115,9 +117,9 @@ class Deleting(tracker.TestCase):
         server = self.serve(harness.LONG_LEASES, store=f"sqlite:{path}")
         register(server, "a", "blue")
         set_policy(server, "Order", "MINOR", "green")
-        self.ctl(server, "cluster", "delete", "blue", "--force")
+        self.ctl_ok(server, "cluster", "delete", "blue", "--force")
         self.expect_new_beginning(server)
-        self.ctl(server, "cluster", "delete", "blue", "--force")
+        self.ctl_ok(server, "cluster", "delete", "blue", "--force")
         server.restart(crash=True)
         self.assertEqual(["green"], list(clusters(server)))
         self.assertEqual(0, server.stop())

@@ -7,8 +7,9 @@ import threading
 from pathlib import Path
 
 import tracker
+from exit_codes import NOT_FOUND, REFUSED, USAGE
 from redis_harness import RedisServer, harness
-from tracker import NOT_FOUND, REFUSED, USAGE, modes, register, scheduling, set_policy
+from tracker import modes, register, scheduling, set_policy
 
 
 class SnapshotTestCase(tracker.TestCase):
@@ -25,11 +26,11 @@ class SnapshotTestCase(tracker.TestCase):
     def fill(self, server):
         for silo_id in ("cordoned", "staged", "drained", "free"):
             register(server, silo_id)
-        self.ctl(server, "silo", "cordon", "cordoned", "--who", "ann", "--why", "disk fails")
-        self.ctl(server, "silo", "stage", "staged")
-        self.ctl(server, "silo", "drain", "drained", "--who", "bob", "--why", "new kernel")
-        self.ctl(server, "policy", "set", "--mode", "range", "--range", "^1.2")
-        self.ctl(server, "policy", "set", "Order", "--mode", "backward", "--why", "additive only")
+        self.ctl_ok(server, "silo", "cordon", "cordoned", "--who", "ann", "--why", "disk fails")
+        self.ctl_ok(server, "silo", "stage", "staged")
+        self.ctl_ok(server, "silo", "drain", "drained", "--who", "bob", "--why", "new kernel")
+        self.ctl_ok(server, "policy", "set", "--mode", "range", "--range", "^1.2")
+        self.ctl_ok(server, "policy", "set", "Order", "--mode", "backward", "--why", "additive only")
         set_policy(server, "Order", "MINOR", cluster="blue")
 
 
@@ -44,18 +45,18 @@ class Moves(SnapshotTestCase):
     def test_from_sqlite_to_redis_and_back(self):
         first, second, third = self.over_sqlite(), self.over_redis(), self.over_sqlite("other")
         self.fill(first)
-        self.assertEqual(b"saved 6 records of 2 clusters\n", self.ctl(first, "snapshot", "save", self.file))
-        self.ctl(second, "snapshot", "restore", self.file)
-        self.ctl(second, "snapshot", "save", self.file)
-        self.ctl(third, "snapshot", "restore", self.file)
+        self.assertEqual(b"saved 6 records of 2 clusters\n", self.ctl_ok(first, "snapshot", "save", self.file))
+        self.ctl_ok(second, "snapshot", "restore", self.file)
+        self.ctl_ok(second, "snapshot", "save", self.file)
+        self.ctl_ok(third, "snapshot", "restore", self.file)
         for server in (second, third):
             self.expect_all(server)
 
     def test_restored_settings_survive_a_restart(self):
         first, second = self.over_redis(), self.over_sqlite()
         self.fill(first)
-        self.ctl(first, "snapshot", "save", self.file)
-        self.ctl(second, "snapshot", "restore", self.file)
+        self.ctl_ok(first, "snapshot", "save", self.file)
+        self.ctl_ok(second, "snapshot", "restore", self.file)
         second.restart(crash=True)
         self.expect_all(second)
 
@@ -76,7 +77,7 @@ class Moves(SnapshotTestCase):
             for least in (5, 10, 15):
                 harness.until(lambda: len(acknowledged) >= least)
                 known = len(acknowledged)
-                self.ctl(saver, "snapshot", "save", self.file)
+                self.ctl_ok(saver, "snapshot", "save", self.file)
                 saved = {entry["record"]["key"] for entry in self.shown()["default"]}
                 self.assertEqual(set(), {f"Type{number}" for number in range(known)} - saved)
         finally:
@@ -84,12 +85,12 @@ class Moves(SnapshotTestCase):
             thread.join()
         target = self.over_sqlite()
         register(target, "busy")
-        self.ctl(target, "snapshot", "restore", self.file)
+        self.ctl_ok(target, "snapshot", "restore", self.file)
         self.assertEqual(saved, set(modes(target)))
 
     def shown(self):
         """The records of the file by cluster."""
-        code, out, err = tracker.qvtctl("snapshot", "show", self.file, "-o", "json")
+        code, out, err = harness.qvtctl("snapshot", "show", self.file, "-o", "json", text=False)
         self.assertEqual((0, b""), (code, err))
         return {snapshot["cluster"]: snapshot["records"] for snapshot in tracker.json.loads(out)["snapshots"]}
 
@@ -99,15 +100,15 @@ class Moves(SnapshotTestCase):
         instance = "MDEyMzQ1Njc4OWFiY2RlZg=="
         held = register(first, "moved", instanceId=instance)["incarnation"]
         store_id = first.curl("GET", "/v1/status").json["position"]["storeId"]
-        self.ctl(first, "silo", "cordon", "moved")
-        self.ctl(first, "silo", "drain", "moved")
-        self.ctl(first, "snapshot", "save", self.file)
-        self.assertIn(b"drain it again", self.ctl(second, "snapshot", "restore", self.file))
+        self.ctl_ok(first, "silo", "cordon", "moved")
+        self.ctl_ok(first, "silo", "drain", "moved")
+        self.ctl_ok(first, "snapshot", "save", self.file)
+        self.assertIn(b"drain it again", self.ctl_ok(second, "snapshot", "restore", self.file))
         self.assertEqual("CORDONED", scheduling(second, "moved"))
-        self.assertRegex(self.ctl(second, "silo", "list").decode(), r"moved +DEAD +CORDONED +- ")
+        self.assertRegex(self.ctl_ok(second, "silo", "list").decode(), r"moved +DEAD +CORDONED +- ")
         silo = register(second, "moved", instanceId=instance, held={"incarnation": held, "storeId": store_id})
         self.assertEqual((held, "SCHEDULING_CORDONED"), (silo["incarnation"], silo["scheduling"]))
-        self.ctl(second, "snapshot", "restore", self.file)
+        self.ctl_ok(second, "snapshot", "restore", self.file)
         self.assertEqual("DRAINING", scheduling(second, "moved"))
 
     def type_state(self, server):
@@ -118,43 +119,43 @@ class Moves(SnapshotTestCase):
     def test_current_versions_and_state_floors_move(self):
         """A rollout in progress does not: its type comes back with the version before it."""
         first, second = self.over_sqlite(), self.over_redis()
-        self.ctl(first, "policy", "set", "--mode", "major")
-        self.ctl(first, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0", "--steps", "100%", "--step-time", "0s")
-        self.ctl(first, "rollout", "advance", "Order")
-        self.ctl(first, "rollout", "start", "Order", "3.0.0")
-        self.ctl(first, "rollout", "rollback", "Order")
-        self.ctl(first, "floor", "set", "Order", "7")
+        self.ctl_ok(first, "policy", "set", "--mode", "major")
+        self.ctl_ok(first, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0", "--steps", "100%", "--step-time", "0s")
+        self.ctl_ok(first, "rollout", "advance", "Order")
+        self.ctl_ok(first, "rollout", "start", "Order", "3.0.0")
+        self.ctl_ok(first, "rollout", "rollback", "Order")
+        self.ctl_ok(first, "floor", "set", "Order", "7")
         moved = {"actorType": "Order", "currentVersion": "2.0.0", "stateFloor": 7, "rolledBackVersions": ["3.0.0"],
                  "versions": {"1.0.0": "STANDING_PROVEN", "3.0.0": "STANDING_REJECTED"}}
         self.assertEqual(moved, self.type_state(first))
-        self.ctl(first, "rollout", "start", "Order", "4.0.0")
-        self.ctl(first, "snapshot", "save", self.file)
-        self.assertRegex(tracker.qvtctl("snapshot", "show", self.file)[1].decode(), r"type Order +current 2\.0\.0, floor 7 ")
-        self.ctl(second, "snapshot", "restore", self.file)
+        self.ctl_ok(first, "rollout", "start", "Order", "4.0.0")
+        self.ctl_ok(first, "snapshot", "save", self.file)
+        self.assertRegex(harness.qvtctl("snapshot", "show", self.file).stdout, r"type Order +current 2\.0\.0, floor 7 ")
+        self.ctl_ok(second, "snapshot", "restore", self.file)
         self.assertEqual(moved, self.type_state(second))
         revision = second.curl("GET", "/v1/status").json["position"]["revision"]
-        self.ctl(second, "snapshot", "restore", self.file)
+        self.ctl_ok(second, "snapshot", "restore", self.file)
         self.assertEqual(revision, second.curl("GET", "/v1/status").json["position"]["revision"])
 
     def test_a_restore_leaves_an_open_rollout_alone(self):
         server = self.over_sqlite()
-        self.ctl(server, "policy", "set", "--mode", "major")
-        self.ctl(server, "floor", "set", "Order", "7")
-        self.ctl(server, "snapshot", "save", self.file)
-        self.ctl(server, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0")
-        self.ctl(server, "floor", "set", "Order", "9")
+        self.ctl_ok(server, "policy", "set", "--mode", "major")
+        self.ctl_ok(server, "floor", "set", "Order", "7")
+        self.ctl_ok(server, "snapshot", "save", self.file)
+        self.ctl_ok(server, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0")
+        self.ctl_ok(server, "floor", "set", "Order", "9")
         before = self.type_state(server)
         self.assertIn("1 records were set after", self.ctl_fails(REFUSED, server, "snapshot", "restore", self.file))
-        self.ctl(server, "snapshot", "restore", self.file, "--force")
+        self.ctl_ok(server, "snapshot", "restore", self.file, "--force")
         self.assertEqual({**before, "stateFloor": 7}, self.type_state(server))
 
     def test_one_cluster_of_several(self):
         first, second = self.over_sqlite(), self.over_redis()
         self.fill(first)
-        self.ctl(first, "snapshot", "save", self.file, "--cluster", "blue")
+        self.ctl_ok(first, "snapshot", "save", self.file, "--cluster", "blue")
         self.assertEqual(["blue"], list(self.shown()))
-        self.ctl(first, "snapshot", "save", self.file)
-        self.ctl(second, "snapshot", "restore", self.file, "--cluster", "blue")
+        self.ctl_ok(first, "snapshot", "save", self.file)
+        self.ctl_ok(second, "snapshot", "restore", self.file, "--cluster", "blue")
         self.assertEqual(({}, {"Order": "MINOR"}), (modes(second), modes(second, "blue")))
         self.ctl_fails(NOT_FOUND, second, "snapshot", "restore", self.file, "--cluster", "green")
         self.ctl_fails(NOT_FOUND, second, "snapshot", "save", self.file, "--cluster", "green")
@@ -169,15 +170,15 @@ class Moves(SnapshotTestCase):
         answer = small.curl("PUT", "/v1/snapshot", {"snapshot": snapshot})
         self.assertEqual("SNAPSHOT_TOO_LARGE", answer.reason, answer)
         self.assertEqual(200, first.curl("PUT", "/v1/snapshot", {"snapshot": snapshot}).status)
-        self.ctl(first, "snapshot", "save", self.file, "--timeout", "1m")
+        self.ctl_ok(first, "snapshot", "save", self.file, "--timeout", "1m")
         self.assertGreater(os.stat(self.file).st_size, 4 << 20)
-        self.ctl(second, "snapshot", "restore", self.file, "--timeout", "1m")
+        self.ctl_ok(second, "snapshot", "restore", self.file, "--timeout", "1m")
         self.assertEqual(11000, tracker.clusters(second)["default"]["policies"])
 
     def test_through_a_pipe(self):
         first, second = self.over_sqlite(), self.over_redis()
         self.fill(first)
-        self.ctl(second, "snapshot", "restore", "-", stdin=self.ctl(first, "snapshot", "save", "-"))
+        self.ctl_ok(second, "snapshot", "restore", "-", input=self.ctl_ok(first, "snapshot", "save", "-"))
         self.expect_all(second)
 
 
@@ -186,25 +187,25 @@ class Conflicts(SnapshotTestCase):
         super().setUp()
         self.server = self.over_sqlite()
         self.fill(self.server)
-        self.ctl(self.server, "snapshot", "save", self.file)
+        self.ctl_ok(self.server, "snapshot", "save", self.file)
 
     def revision(self):
         return self.server.curl("GET", "/v1/status").json["position"]["revision"]
 
     def test_what_is_equal_makes_no_change(self):
         before = self.revision()
-        self.ctl(self.server, "snapshot", "restore", self.file)
+        self.ctl_ok(self.server, "snapshot", "restore", self.file)
         self.assertEqual(before, self.revision())
 
     def test_newer_records_stay_unless_forced(self):
         set_policy(self.server, "Order", "PATCH")
         set_policy(self.server, "Late", "PATCH")
-        self.ctl(self.server, "silo", "uncordon", "cordoned")
-        self.ctl(self.server, "policy", "delete", "Order", "--cluster", "blue")
+        self.ctl_ok(self.server, "silo", "uncordon", "cordoned")
+        self.ctl_ok(self.server, "policy", "delete", "Order", "--cluster", "blue")
         before = self.revision()
         self.assertIn("2 records were set after", self.ctl_fails(REFUSED, self.server, "snapshot", "restore", self.file))
         self.assertEqual((before, {}), (self.revision(), modes(self.server, "blue")))
-        self.ctl(self.server, "snapshot", "restore", self.file, "--force", "--who", "ann")
+        self.ctl_ok(self.server, "snapshot", "restore", self.file, "--force", "--who", "ann")
         self.assertEqual({"": "RANGE", "Order": "BACKWARD", "Late": "PATCH"}, modes(self.server))
         self.assertEqual({"Order": "MINOR"}, modes(self.server, "blue"))
         self.assertEqual("CORDONED", scheduling(self.server, "cordoned"))
@@ -221,7 +222,7 @@ class Conflicts(SnapshotTestCase):
 
     def test_a_dry_run_changes_nothing(self):
         other = self.over_redis()
-        self.assertRegex(self.ctl(other, "snapshot", "restore", self.file, "--dry-run").decode(), r"policy Order +new\n")
+        self.assertRegex(self.ctl_ok(other, "snapshot", "restore", self.file, "--dry-run").decode(), r"policy Order +new\n")
         self.assertEqual({}, tracker.clusters(other))
 
     def test_a_snapshot_with_bad_records_changes_nothing(self):
@@ -254,16 +255,16 @@ class Files(SnapshotTestCase):
         super().setUp()
         self.server = self.over_sqlite()
         self.fill(self.server)
-        self.ctl(self.server, "snapshot", "save", self.file)
+        self.ctl_ok(self.server, "snapshot", "save", self.file)
         self.content = Path(self.file).read_bytes()
 
     def test_only_its_owner_can_read_it(self):
         os.chmod(self.file, 0o644)
-        self.ctl(self.server, "snapshot", "save", self.file)
+        self.ctl_ok(self.server, "snapshot", "save", self.file)
         self.assertEqual(0o600, stat.S_IMODE(os.stat(self.file).st_mode))
 
     def test_show_prints_who_set_what_and_why(self):
-        code, out, _ = tracker.qvtctl("snapshot", "show", self.file)
+        code, out, _ = harness.qvtctl("snapshot", "show", self.file, text=False)
         self.assertEqual(0, code)
         self.assertRegex(out.decode(), r"silo cordoned +CORDONED +20\S+Z +ann +disk fails\n")
         self.assertRegex(out.decode(), r"silo drained +DRAINING +20\S+Z +bob +new kernel\n")
@@ -275,11 +276,11 @@ class Files(SnapshotTestCase):
         other = self.serve()
         self.assertIn(why, self.ctl_fails(REFUSED, other, "snapshot", "restore", self.file, "--force"))
         self.assertEqual({}, tracker.clusters(other))
-        self.assertEqual(REFUSED, tracker.qvtctl("snapshot", "show", self.file)[0])
+        self.assertEqual(REFUSED, harness.qvtctl("snapshot", "show", self.file, text=False).returncode)
 
     def test_a_cut_file_is_refused_wherever_it_was_cut(self):
         for size in range(0, len(self.content), 7):
-            code, out, _ = tracker.qvtctl("snapshot", "show", "-", stdin=self.content[:size])
+            code, out, _ = harness.qvtctl("snapshot", "show", "-", input=self.content[:size], text=False)
             self.assertEqual((REFUSED, b""), (code, out), size)
         self.expect_refusal(self.content[:-1], "is cut: it has")
 
@@ -288,7 +289,7 @@ class Files(SnapshotTestCase):
         self.expect_refusal(self.content + b"x", "goes on behind its end")
 
     def test_another_file_is_refused(self):
-        self.expect_refusal(Path(harness.BIN_DIR / "qvtctl").read_bytes()[:5000], "is no snapshot")
+        self.expect_refusal(harness.QVTCTL.read_bytes()[:5000], "is no snapshot")
 
     def test_a_file_of_a_newer_version_is_refused(self):
         self.expect_refusal(self.content.replace(b"qvt-snapshot 1 ", b"qvt-snapshot 2 ", 1), "has format 2")

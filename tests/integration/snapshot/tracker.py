@@ -1,24 +1,13 @@
 """qvtctl and HTTP as operators use them, on trackers over SQLite and Redis."""
 
 import json
-import os
-import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import redis_harness  # noqa: E402
+from exit_codes import DONE  # noqa: E402
 from redis_harness import harness  # noqa: E402
-
-DONE, REFUSED, USAGE, NOT_FOUND, UNREACHABLE = range(5)
-
-
-def qvtctl(*words, stdin=None, token=None):
-    """(exit code, stdout, stderr), all bytes."""
-    environment = {**os.environ, **({"QVT_TOKEN": token} if token else {})}
-    command = [harness.BIN_DIR / "qvtctl", *words]
-    done = subprocess.run(command, input=stdin, capture_output=True, timeout=harness.PATIENCE_S, env=environment, check=False)
-    return done.returncode, done.stdout, done.stderr
 
 
 def register(server, silo_id, cluster="default", **more):
@@ -50,18 +39,18 @@ def clusters(server):
 
 
 class TestCase(redis_harness.TestCase):
-    def ctl(self, server, *words, **more):
+    def ctl_ok(self, server, *words, **more):
         """What the command prints; it succeeds."""
-        code, out, err = qvtctl(*words, "--endpoint", server.grpc, **more)
+        code, out, err = harness.qvtctl(*words, server=server, text=False, **more)
         self.assertEqual((DONE, b""), (code, b"" if words[0] == "rollout" else err))  # rollouts without silos warn
         return out
 
     def ctl_json(self, server, *words):
-        return [json.loads(line) for line in self.ctl(server, *words, "-o", "json").splitlines()]
+        return [json.loads(line) for line in self.ctl_ok(server, *words, "-o", "json").splitlines()]
 
     def ctl_fails(self, expected, server, *words, **more):
         """The one line that says why."""
-        code, _, err = qvtctl(*words, "--endpoint", server.grpc, **more)
+        code, _, err = harness.qvtctl(*words, server=server, text=False, **more)
         self.assertEqual(expected, code, err)
         self.assertEqual(1, err.count(b"\n"), err)
         return err.decode()

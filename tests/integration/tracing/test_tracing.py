@@ -28,9 +28,12 @@ def trace_in(server, **wanted):
     return harness.until(matching, what=f"a line with {wanted}")[0].get("traceparent")
 
 
-def run(server, *command, **variables):
-    environment = {**server.environment, "QVT_ENDPOINTS": server.grpc, **variables}
-    subprocess.run(command, env=environment, check=True, stdout=subprocess.DEVNULL)
+def environment_for(server):
+    return {**server.environment, "QVT_ENDPOINTS": server.grpc}
+
+
+def run_in_trace(server, *words):
+    harness.qvtctl(*words, "--timeout=60s", check=True, timeout_s=None, env=environment_for(server) | {"TRACEPARENT": TRACE})
 
 
 class Tracing(redis_harness.TestCase):
@@ -50,12 +53,13 @@ class Tracing(redis_harness.TestCase):
     def test_qvtctl_takes_it_from_the_environment(self):
         server = self.serve(*FLAGS)
         server.curl("POST", "/v1/silos", SILO)
-        run(server, harness.BIN_DIR / "qvtctl", "silo", "drain", "s1", "--timeout=60s", TRACEPARENT=TRACE)
+        run_in_trace(server, "silo", "drain", "s1")
         self.assertEqual(trace_in(server, event="drain began"), TRACE)
 
     def test_libqvt_sends_it_with_the_call_that_names_it(self):
         server = self.serve(*DEBUG)
-        run(server, Path(os.environ["QVT_TEST_BIN_DIR"]) / "traced", TRACE, OTHER)
+        command = [Path(os.environ["QVT_TEST_BIN_DIR"]) / "traced", TRACE, OTHER]
+        subprocess.run(command, env=environment_for(server), check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(trace_in(server, event="silo registered"), TRACE)
         self.assertEqual(trace_in(server, method="FindCompatibleSilos"), OTHER)
         self.assertIsNone(trace_in(server, event="silo left"))
@@ -63,7 +67,7 @@ class Tracing(redis_harness.TestCase):
     def test_reads_are_not_logged_at_info(self):
         server = self.serve(*FLAGS)
         for _ in range(2):
-            run(server, harness.BIN_DIR / "qvtctl", "find", "Order", "--timeout=60s", TRACEPARENT=TRACE)
+            run_in_trace(server, "find", "Order")
         server.stop()
         self.assertNotIn(TRACE, server.log())
 

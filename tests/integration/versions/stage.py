@@ -102,9 +102,9 @@ class Story(redis_harness.TestCase):
     # --- the operator
 
     def run_qvtctl(self, *words):
-        command = [harness.BIN_DIR / "qvtctl", *words, "--timeout=25s", "--endpoint", self.operators_tracker.grpc]
-        return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env=self.operators_tracker.environment | self.tokens.variables("admin"), timeout=RELEASE_PATIENCE_S)
+        tracker = self.operators_tracker
+        return harness.qvtctl(*words, "--timeout=25s", server=tracker, timeout_s=RELEASE_PATIENCE_S, stderr=subprocess.STDOUT,
+                              env=tracker.environment | self.tokens.variables("admin"))
 
     def qvtctl(self, *words, code=0):
         done = self.run_qvtctl(*words)
@@ -118,7 +118,7 @@ class Story(redis_harness.TestCase):
         self.qvtctl("policy", "set", "--mode", mode)
 
     def begin_release(self, service, build, *flags):
-        command = [harness.BIN_DIR / "qvtctl", "release", service, build, *self.deployer.flags(), "--timeout=25s", *flags]
+        command = [harness.QVTCTL, "release", service, build, *self.deployer.flags(), "--timeout=25s", *flags]
         name = f"release-{len(self.releases) + 1}-{service}-{build}"
         self.releases.append(Release(self.folder, name, command, self.operators_tracker, **self.tokens.variables("deployer")))
         return self.releases[-1]

@@ -1,7 +1,7 @@
 """Ordinary commands that would make all calls fail, if the tracker knew only the callers that are busy now."""
 
 from stage import BLOCKED, REFUSED, ROLLED_BACK
-from story_two_services import TwoServices
+from two_services import TwoServices
 
 MISSING_ORDERS = 'for "Order" 1.0.0, which no silo can serve'
 

@@ -1,7 +1,6 @@
 """The credentials of a story."""
 
 import json
-import subprocess
 from pathlib import Path
 
 from imports import harness
@@ -23,8 +22,8 @@ class Tokens:
 
     @staticmethod
     def issue(name, flags):
-        command = [harness.BIN_DIR / "qvtctl", "token", "new", f"--name={name}", "--cluster=*", "--output=json", *flags]
-        return json.loads(subprocess.check_output(command, env={}))
+        words = ["token", "new", f"--name={name}", "--cluster=*", "--output=json", *flags]
+        return json.loads(harness.qvtctl(*words, check=True, timeout_s=None, env={}).stdout)
 
     def variables(self, name):
         if not self.issued:

@@ -41,12 +41,15 @@ listen site
 class Site(harness.TestCase):
     """A tracker, two silos of `program`, two proxies with `proxy_flags`, the load balancer and the users."""
 
+    ctl_flags = ("--timeout=1m",)
+    ctl_timeout_s = None
     balancer_rule = ""
 
     def setUp(self):
         super().setUp()
         self.assertTrue((HERE / "node_modules").is_dir(), f"run `npm ci --ignore-scripts` in {HERE}")
-        self.qvtctl = [harness.BIN_DIR / "qvtctl", "--timeout=1m", f"--endpoint={self.serve('--cache-ttl=1s').grpc}"]
+        self.server = self.serve("--cache-ttl=1s")
+        self.qvtctl = [harness.QVTCTL, *self.ctl_flags, f"--endpoint={self.server.grpc}"]
         self.processes = {}
         self.ports = {name: harness.free_port() for name in ("restarted", "reloaded")}
         self.start_silos("old", "old-1", "old-2")
@@ -76,11 +79,6 @@ class Site(harness.TestCase):
 
     def log(self, name):
         return Path(self.folder, name).read_text()
-
-    def ctl(self, *words):
-        done = subprocess.run([*self.qvtctl, *words], capture_output=True, text=True)
-        self.assertEqual(0, done.returncode, done.stdout + done.stderr)
-        return done.stdout
 
     def start_silos(self, build, *names):
         for name in names:
