@@ -37,19 +37,24 @@ NOT_OURS = ("proto/google/", "generated/", "tests/conformance/generated/")
 INDEX = "examples/README.md"
 
 
+def new_anchor(heading: str, taken: set[str]) -> str:
+    """The anchor of a heading. It gets a number if an earlier heading of the page has taken it."""
+    plain = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", heading).replace("`", "").lower()
+    slug = re.sub(r"[^\w\- ]", "", plain).replace(" ", "-")
+    number, unique = 0, slug
+    while unique in taken:
+        number += 1
+        unique = f"{slug}-{number}"
+    return unique
+
+
 @cache
 def anchors(page: Path) -> frozenset[str]:
     """The anchors that Markdown viewers give the headings of a page."""
     text = CODE_BLOCK.sub("", page.read_text(encoding="utf-8"))
     found: set[str] = set()
     for heading in HEADING.findall(text):
-        plain = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", heading).replace("`", "").lower()
-        slug = re.sub(r"[^\w\- ]", "", plain).replace(" ", "-")
-        number, unique = 0, slug
-        while unique in found:
-            number += 1
-            unique = f"{slug}-{number}"
-        found.add(unique)
+        found.add(new_anchor(heading, found))
     return frozenset(found)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints the console, its tests and the web programs, and checks the console's types against generated/openapi.json.
+# Lints the console, its tests, the web programs and the manual's search, and checks the console's types against generated/openapi.json.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 here=tests/integration/console
@@ -7,4 +7,4 @@ PATH=$PWD/$here/node_modules/.bin:$PATH
 
 openapi-typescript generated/openapi.json --output build/console/openapi.d.ts
 tsc --project $here
-eslint --config $here/eslint.config.js server/console $here tests/integration/web_programs
+eslint --config $here/eslint.config.js server/console $here tests/integration/web_programs tools/manual

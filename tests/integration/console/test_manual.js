@@ -1,0 +1,175 @@
+// The manual as `./dev docs` serves it. Screenshots go to build/manual.
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { follow, launch, PHONE, see, WINDOW } from './browser.js';
+import { freePort, PATIENCE_MS, ROOT, temporaryFolder } from './tracker.js';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+/** What a user may type, and how the title of its answer in troubleshooting.md begins. */
+const SYMPTOMS = [
+  ['pod gets requests while it is shutting down', 'Calls still reach a terminating pod'],
+  ['duplicate grain activations', 'A grain is activated twice'],
+  ['broken image came back after rolling back', 'The bad image returns'],
+  ['reminders not firing after deploy', 'Timers stop, a reminder'],
+  ['uneven load, one node is hot', 'One silo is much busier'],
+  ['orleans frontend was broken but the canary succeeded', 'A build with a broken web front'],
+  ['canary stuck at 5%', 'The rollout stays at one step'],
+  ['configmap not reverted by rollback', 'After a rollback, the old pods'],
+  ['instance stuck in joining', 'qvtctl silo run says the silo stays JOINING'],
+  ['how do I ship an urgent fix immediately', 'A hotfix cannot wait'],
+  ['old containers are not removed', 'Extra containers keep running'],
+  ['deploy interrupts my celery job', 'A release kills a running background'],
+  ['db load spikes when actors are moved', 'Moves overload the database'],
+  ['stale browser tab hits an api that we deleted', 'An open tab calls a removed'],
+  ["my token doesn't work", 'A token is refused'],
+  ['what does move given up mean?', 'A silo logs move given up'],
+  ['rolled back because of slow JVM warmup', 'The guard stops the new build because'],
+  ['schema change broke the previous version', 'A database migration has broken'],
+  ['node shown as dead but it is alive', 'A running silo is marked suspect'],
+  ['System.TypeLoadException: after adding a grain method', 'A call of a new method fails'],
+];
+
+/**
+ * @param {string} root of the repository
+ * @param {string} port
+ * @returns {[string, string[], object]} the arguments for spawn
+ */
+function devDocs(root, port) {
+  return [join(root, 'dev'), ['docs', port], { env: { ...process.env, TMPDIR: temporaryFolder() } }];
+}
+
+/**
+ * @param {import('node:child_process').ChildProcess} server
+ * @returns {Promise<void>}
+ */
+function untilServing(server) {
+  return new Promise((resolve, reject) => {
+    let log = '';
+    server.on('close', () => reject(new Error(log)));
+    server.stderr.on('data', text => {
+      log += text;
+      if (log.includes('Serving on')) resolve();
+    });
+  });
+}
+
+/**
+ * @param {Page} page
+ * @param {string} query
+ * @returns {Promise<string[]>} the titles of the first five hits
+ */
+async function search(page, query) {
+  await page.getByRole('searchbox').fill(query);
+  await page.keyboard.press('Enter');
+  await see(page, `for “${query}”`);
+  return (await page.locator('#hits a').allTextContents()).slice(0, 5);
+}
+
+/** @type {(page: Page, name: string) => Promise<Buffer>} */
+const screenshot = (page, name) => page.screenshot({ path: join(ROOT, `build/manual/${name}.png`) });
+
+/** @type {Record<string, (page: Page) => Promise<void>>} */
+const SCENES = {
+  async 'the navigation follows the index'(page) {
+    await page.goto('/');
+    const index = readFileSync(join(ROOT, 'docs/README.md'), 'utf8');
+    const parts = page.locator('.pages > ul > li > details');
+    assert.deepEqual(await parts.locator('> summary').allTextContents(), index.match(/(?<=^## ).*/gm));
+
+    const shown = (await parts.first().innerHTML()).match(/start\/[\w-]+/g);
+    assert.deepEqual(shown, index.match(/start\/[\w-]+/g));
+    await screenshot(page, 'index');
+  },
+
+  async 'eight of ten symptoms have their answer among the first five hits'(page) {
+    const missed = [];
+    for (const [query, answer] of SYMPTOMS) {
+      const titles = await search(page, query);
+      if (!titles.some(title => title.startsWith(answer))) missed.push(query);
+    }
+    console.log(`${missed.length} of ${SYMPTOMS.length} missed:`, missed);
+    assert.ok(missed.length <= SYMPTOMS.length / 5, missed.join('\n'));
+  },
+
+  async 'a query may have any characters'(page) {
+    assert.match((await search(page, '--server-timeout'))[0], /^Long requests fail/);
+    assert.match((await search(page, 'qvtd: Address already in use'))[0], /^cannot listen on/);
+    assert.deepEqual(await search(page, '<zzqqzz> * ^ ~ \\ ('), []);
+  },
+
+  async 'a hit leads to its row'(page) {
+    await search(page, 'users get logged out after a deploy');
+    await screenshot(page, 'search');
+
+    await follow(page, 'A release logs users out');
+    await see(page.locator('tr:target'), 'The logins probably live');
+    await screenshot(page, 'hit');
+  },
+
+  async 'anchors are those of plain Markdown, and a list may contain code'(page) {
+    await page.goto('/how/guard.html#at-100-');
+    assert.equal(await page.locator(':target').textContent(), 'At 100 %');
+
+    await page.goto('/tasks/upgrade-qvt.html#upgrade-the-orleans-package');
+    await see(page.locator('ol > li > pre'), 'RolloutMovesByType');
+    await screenshot(page, 'list');
+  },
+
+  async 'links lead to pages and sources outside docs/'(page) {
+    await page.goto('/');
+    await follow(page.locator('main'), 'The examples');
+    await follow(page.locator('main'), 'python/route.py');
+    await see(page.locator('pre'), 'import');
+  },
+
+  async 'a page with tables fits on a phone'(page) {
+    await page.setViewportSize(PHONE);
+    await page.goto('/troubleshooting.html');
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), PHONE.width);
+    await screenshot(page, 'phone');
+  },
+};
+
+test('the served manual', async parent => {
+  const port = await freePort();
+  const baseURL = `http://127.0.0.1:${port}/`;
+  const server = spawn(...devDocs(ROOT, port));
+  const ended = once(server, 'close');
+  parent.after(() => server.kill() && ended);
+  await untilServing(server);
+
+  const browser = await launch();
+  parent.after(() => browser.close());
+  const page = await browser.newPage({ ...WINDOW, baseURL });
+  page.setDefaultTimeout(2 * PATIENCE_MS);
+
+  const faults = [];
+  page.on('pageerror', error => faults.push(error.stack));
+  page.on('request', request => request.url().startsWith(baseURL) || faults.push(`request for ${request.url()}`));
+  page.on('response', response => response.status() < 400 || faults.push(`${response.status()} for ${response.url()}`));
+
+  for (const [name, scene] of Object.entries(SCENES)) await parent.test(name, () => scene(page));
+  await parent.test('no request leaves the server or fails', () => assert.deepEqual(faults, []));
+});
+
+test('a broken link, a wrong anchor and an unlisted page fail the build', async () => {
+  const root = temporaryFolder();
+  for (const name of ['dev', 'tools']) cpSync(join(ROOT, name), join(root, name), { recursive: true });
+  mkdirSync(join(root, 'docs'));
+  writeFileSync(join(root, 'docs/README.md'), '# Index\n\n[a](../gone.c) [b](#nowhere) [c](#index)\n');
+  writeFileSync(join(root, 'docs/unlisted.md'), '# Unlisted\n');
+
+  const [program, args, options] = devDocs(root, await freePort());
+  const { status, stderr } = spawnSync(program, args, { ...options, encoding: 'utf8', timeout: 2 * PATIENCE_MS });
+  assert.equal(status, 1, stderr);
+  assert.deepEqual(stderr.match(/docs\/\w+\.md: .*/g), [
+    'docs/README.md: ../gone.c is not there',
+    'docs/README.md: #nowhere names no section',
+    'docs/unlisted.md: the index does not list this page',
+  ]);
+});
