@@ -62,7 +62,7 @@ def files(root):
 
 def check_named_tests(root):
     """`name` in the last column of a table of rules is a test."""
-    path = "docs/internals/conformance.md"
+    path = "tests/conformance/README.md"
     if not (root / path).is_file():
         return
     sources = "\n".join(file.read_text(encoding="utf-8") for folder in ("unit/base", "unit/rpc", "integration")

@@ -1,4 +1,4 @@
-/* Counts crashes for the rules of rules/guard/crashes.h; docs/internals/guard.md lists them.
+/* Counts crashes for the rules of rules/guard/crashes.h; common/rules/guard/README.md lists them.
  *
  * The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each crash counts
  * once, and a restart of the trackers forgets none.
