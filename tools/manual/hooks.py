@@ -54,7 +54,7 @@ def on_page_content(_html: str, page: Page, files: Files, **_: object) -> str:
     document = documents[Path(page.file.abs_src_path)]
     page.meta["document"] = document
     if document.path in listed:
-        entries.extend(make_entries(document, page.url))
+        entries.extend(make_entries(document, page.url, documents))
 
     for link in document.links:
         if link.is_in_repository():

@@ -1,6 +1,7 @@
 """Divides a page into the entries that theme/search.js finds: its sections, and each symptom in a table of symptoms."""
 
 from collections.abc import Iterator
+from pathlib import Path
 
 from manual.pages import DOCS, Document, plain_text
 from markdown_it.token import Token
@@ -29,19 +30,37 @@ def split_off_rows(tokens: list[Token]) -> tuple[list[Token], list[list[Token]]]
     return rest, [row for row in rows if row[1].type == "td_open"]
 
 
-def make_entries(document: Document, url: str) -> Iterator[dict]:
-    """It also gives each row of symptoms an anchor, so call it before the page is rendered."""
-    has_symptoms = document.path == TROUBLESHOOTING
+def linked_texts(document: Document, tokens: list[Token], documents: dict[Path, Document]) -> Iterator[str]:
+    """Returns the sections that these tokens link to. For a link to a whole page, that is the page's introduction."""
+    for link in (link for token in tokens for link in document.find_links(token) if link.path in documents):
+        for section in documents[link.path].sections:
+            if section.anchor == link.anchor or (section.level == 1 and not link.anchor):
+                yield from texts_of(section.tokens)
 
-    def entry(anchor: str, place: str, title: str, texts: list[str]) -> dict:
-        return {"url": f"{url}#{anchor}", "place": place, "title": title, "texts": texts, "isSymptom": has_symptoms}
+
+def make_entries(document: Document, url: str, documents: dict[Path, Document]) -> Iterator[dict]:
+    """It also gives each row of symptoms an anchor. Call it before the page's links are changed for the site."""
+    has_symptoms = document.path == TROUBLESHOOTING
 
     for section in document.sections[1:]:
         body = section.tokens[HEADING_TOKENS:]
         rest, rows = split_off_rows(body) if has_symptoms else (body, [])
-        yield entry(section.anchor, document.title, section.title, texts_of(rest))
+        yield {
+            "url": f"{url}#{section.anchor}",
+            "place": document.title,
+            "title": section.title,
+            "texts": texts_of(rest),
+            "related": [text for row in rows for text in texts_of(row)],
+            "isSymptom": has_symptoms,
+        }
 
         for row in rows:
             symptom, *answer = texts_of(row)
-            anchor = document.add_anchor(row[0], symptom)
-            yield entry(anchor, f"{document.title} › {section.title}", symptom, [" ".join(answer)])
+            yield {
+                "url": f"{url}#{document.add_anchor(row[0], symptom)}",
+                "place": f"{document.title} › {section.title}",
+                "title": symptom,
+                "texts": [" ".join(answer)],
+                "related": list(linked_texts(document, row, documents)),
+                "isSymptom": True,
+            }

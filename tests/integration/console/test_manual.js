@@ -162,14 +162,14 @@ test('a broken link, a wrong anchor and an unlisted page fail the build', async 
   for (const name of ['dev', 'tools']) cpSync(join(ROOT, name), join(root, name), { recursive: true });
   mkdirSync(join(root, 'docs'));
   writeFileSync(join(root, 'docs/README.md'), '# Index\n\n[a](../gone.c) [b](#nowhere) [c](#index)\n');
-  writeFileSync(join(root, 'docs/unlisted.md'), '# Unlisted\n');
+  writeFileSync(join(root, 'docs', 'unlisted.md'), '# Unlisted\n');
 
   const [program, args, options] = devDocs(root, await freePort());
   const { status, stderr } = spawnSync(program, args, { ...options, encoding: 'utf8', timeout: 2 * PATIENCE_MS });
   assert.equal(status, 1, stderr);
-  assert.deepEqual(stderr.match(/docs\/\w+\.md: .*/g), [
-    'docs/README.md: ../gone.c is not there',
-    'docs/README.md: #nowhere names no section',
-    'docs/unlisted.md: the index does not list this page',
+  assert.deepEqual(stderr.match(/\w+\.md: .*/g), [
+    'README.md: ../gone.c is not there',
+    'README.md: #nowhere names no section',
+    'unlisted.md: the index does not list this page',
   ]);
 });

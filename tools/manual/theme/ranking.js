@@ -2,12 +2,23 @@
 /* global lunr */
 import { SYNONYMS } from './synonyms.js';
 
-/** @typedef {{url: string, place: string, title: string, texts: string[], isSymptom: boolean}} Entry */
+/**
+ * @typedef {object} Entry
+ * @property {string} url
+ * @property {string} place the page, and for a row its section
+ * @property {string} title
+ * @property {string[]} texts
+ * @property {string[]} related texts that help to find a symptom, but are not shown
+ * @property {boolean} isSymptom
+ */
 
-const TITLE_WEIGHT = 2;
-const SYMPTOM_WEIGHT = 1.8;
+const TITLE_WEIGHT = 2.5;
+const RELATED_WEIGHT = 0.6;
 const SYNONYM_WEIGHT = 0.7;
 const MAX_TERMS = 40;
+
+/** For queries of one, two and more words. One word mostly names a subject, and a sentence describes a symptom. */
+const SYMPTOM_WEIGHTS = [1, 1.4, 2];
 
 /** A word, or a name such as `drain-time` or `NO_HOME`. */
 export const WORD = /([\p{L}\d]+(?:[-_][\p{L}\d]+)*)/gu;
@@ -44,9 +55,10 @@ export class Ranking {
     const builder = new lunr.Builder();
     builder.field('title', { boost: TITLE_WEIGHT });
     builder.field('text');
-    for (const [id, { title, place, texts, isSymptom }] of entries.entries()) {
-      const fields = { id, title: termsOf(title), text: [place, ...texts].flatMap(termsOf) };
-      builder.add(fields, { boost: isSymptom ? SYMPTOM_WEIGHT : 1 });
+    builder.field('related', { boost: RELATED_WEIGHT });
+    for (const [id, { title, place, texts, related }] of entries.entries()) {
+      const text = [place, ...texts].flatMap(termsOf);
+      builder.add({ id, title: termsOf(title), text, related: related.flatMap(termsOf) });
     }
 
     this.entries = entries;
@@ -90,10 +102,11 @@ export class Ranking {
 
   /**
    * An entry ranks higher the more of the terms it has.
-   * @param {string[]} terms
+   * @param {string} query
    * @returns {Entry[]} the best first
    */
-  search(terms) {
+  search(query) {
+    const terms = termsOf(query);
     const hits = new Map();
     for (const term of new Set(terms.slice(0, MAX_TERMS))) {
       for (const [ref, score] of this.scoresOf(term)) {
@@ -102,7 +115,8 @@ export class Ranking {
       }
     }
 
-    const rank = hit => hit.sum * Math.sqrt(hit.count);
+    const symptomWeight = SYMPTOM_WEIGHTS[query.trim().split(/\s+/).length - 1] ?? SYMPTOM_WEIGHTS.at(-1);
+    const rank = hit => hit.sum * Math.sqrt(hit.count) * (hit.entry.isSymptom ? symptomWeight : 1);
     return [...hits.values()].sort((a, b) => rank(b) - rank(a)).map(hit => hit.entry);
   }
 }

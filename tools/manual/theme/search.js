@@ -56,7 +56,7 @@ function renderHit(entry, terms) {
  */
 function showHits(ranking, query) {
   const terms = termsOf(query);
-  const hits = ranking.search(terms).slice(0, MAX_HITS);
+  const hits = ranking.search(query).slice(0, MAX_HITS);
   document.getElementById('hits').replaceChildren(...hits.map(entry => renderHit(entry, terms)));
 
   const result = hits.length > 0 ? `The best hits for “${query}”` : `Nothing was found for “${query}”.`;

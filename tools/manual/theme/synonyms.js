@@ -24,12 +24,14 @@ export const SYNONYMS = [
 
   // what happens to them
   'stuck stay hang blocked stall frozen forever',
-  'fail error broken break exception',
+  'fail error broken broke break exception',
   'refuse reject deny forbidden',
   'stop shutdown shut terminate kill exit',
   'close disconnect drop reset',
   'lose lost missing disappear gone vanish',
   'crash died dead',
+  'loop crashloop crashloopbackoff',
+  '502 gateway',
   'remove delete',
   'move migrate handover handoff',
   'switch flip bounce alternate',
