@@ -23,6 +23,9 @@ const SYMPTOM_WEIGHTS = [1, 1.4, 2];
 /** A word, or a name such as `drain-time` or `NO_HOME`. */
 export const WORD = /([\p{L}\d]+(?:[-_][\p{L}\d]+)*)/gu;
 
+/** These say as little as the stop words of lunr, such as "the". */
+const FILLERS = new Set(['during', 'gets', 'getting', 'goes', 'out']);
+
 /** @type {Map<string, string[]>} */
 const knownWords = new Map();
 
@@ -34,7 +37,8 @@ const knownWords = new Map();
 function stemsOf(word) {
   if (!knownWords.has(word)) {
     const parts = new Set([word, ...word.split(/[-_]|(?<=[a-z]{2})(?=[A-Z])/)]);
-    const tokens = [...parts].map(part => new lunr.Token(part.toLowerCase())).filter(lunr.stopWordFilter);
+    const texts = [...parts].map(part => part.toLowerCase()).filter(text => !FILLERS.has(text));
+    const tokens = texts.map(text => new lunr.Token(text)).filter(lunr.stopWordFilter);
     knownWords.set(word, tokens.map(token => lunr.stemmer(token).toString()));
   }
   return knownWords.get(word);

@@ -17,6 +17,9 @@ export const SYNONYMS = [
   'script javascript js css asset chunk bundle',
   'state data',
   'job task',
+  'argo argocd',
+  'memory oom',
+  'test tester preview',
   'frontend front ui',
   'ci pipeline',
   'hotfix urgent emergency',
@@ -40,7 +43,7 @@ export const SYNONYMS = [
   'start begin trigger boot startup',
   'reach connect unreachable',
   'answer respond response reply',
-  'timeout deadline',
+  'timeout deadline 504',
   'down downtime outage offline unavailable',
 
   // what they are like
