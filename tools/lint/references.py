@@ -22,7 +22,8 @@ NAMED_PAGE = re.compile(r"(?<![\w/.-])(docs/[\w/-]+\.md|[A-Z]+\.md)(#[\w-]+)?")
 NAMED_SECTION = re.compile(r"(?<![\w.-])(?!RFC\b|HTML\b)(?:([A-Z]{3,}) §|(SPEC|DESIGN)\b)")
 # `mirror/apply.c` or `holder.h` in a comment of the product, or in a page that maps the code.
 NAMED_SOURCE = re.compile(r"(?<![\w/.<*-])[\w/]+\.[ch]\b(?![.\w])")
-MAPS = ("docs/internals/architecture.md", "docs/internals/guard.md", "common/rules/guard/README.md", "server/README.md")
+MAPS = ("docs/internals/architecture.md", "docs/internals/guard.md", "common/rules/guard/README.md", "server/README.md",
+        "client/README.md")
 # "`is_silent` in `guard/verdict.c`" in a page that maps the code.
 NAMED_FUNCTION = re.compile(r"`(\w+)` in `([\w/]+\.(?:c|h|py|cs))`")
 # "Test: small_difference_passes" in a comment of the product.
