@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Searches homes.pml with spin (docs/internals/model.md). A search that does not reach all states fails.
+# Searches homes.pml with spin (see README.md). A search that does not reach all states fails.
 # usage: check.sh BUILD_DIR rules|small|large
 #        check.sh BUILD_DIR try SILOS WORLD [RULE]     one search, with its trail if it finds one
 set -euo pipefail

@@ -1,5 +1,5 @@
 /* A model of homes (docs/actors/homes.md) for the model checker spin: one slot with one actor, a few silos, and the tracker.
- * docs/internals/model.md says what it promises and what it leaves out. check.sh runs the searches.
+ * docs/internals/model.md says what it promises, and README.md what it leaves out. check.sh runs the searches.
  *
  * The language looks like C. A process repeats its `do` loop, and each `::` is one possible step, written as
  * `condition -> effect`. `d_step` and `atomic` make a step indivisible. spin tries all orders of all possible steps.

@@ -29,7 +29,7 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 
     linked = {link.path for document in documents.values() for link in document.links if link.is_in_repository()}
     for path in sorted(linked):
-        if not files.get_file_from_path(site_name(path)):
+        if site_name(path) not in files.src_uris:
             file = File(site_name(path), config.docs_dir, config.site_dir, config.use_directory_urls)
             file.abs_src_path = str(path)
             files.append(file)
@@ -58,7 +58,7 @@ def on_page_content(_html: str, page: Page, files: Files, **_: object) -> str:
 
     for link in document.links:
         if link.is_in_repository():
-            link.point_at(files.get_file_from_path(site_name(link.path)).url_relative_to(page.file))
+            link.point_at(files.src_uris[site_name(link.path)].url_relative_to(page.file))
     return document.html()
 
 

@@ -50,7 +50,8 @@ function stemsOf(word) {
  */
 export function termsOf(text) {
   const withoutContractions = text.replace(/\b\w+n['’]t\b|['’]s\b/g, '');
-  return (withoutContractions.match(WORD) ?? []).flatMap(stemsOf);
+  const plain = withoutContractions.replace(/\btim(e[sd]?|ing) out\b/gi, 'timeout');
+  return (plain.match(WORD) ?? []).flatMap(stemsOf);
 }
 
 export class Ranking {
