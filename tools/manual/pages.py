@@ -32,7 +32,8 @@ def highlight(code: str, language: str, _attributes: str) -> str:
         return ""
 
 
-PARSER = MarkdownIt("commonmark", {"highlight": highlight}).enable("table")
+# Within a line, text such as <owner> is a placeholder, and not a tag.
+PARSER = MarkdownIt("commonmark", {"highlight": highlight}).enable("table").disable("html_inline")
 
 
 def site_name(path: Path) -> str:
