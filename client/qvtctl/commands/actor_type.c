@@ -12,15 +12,16 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/undo.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* ---- versions ---- */
 
 static enum style style_of_state(int state)
 {
-    switch (state) {
-    case QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT: return STYLE_GOOD;
-    case QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_RETIRABLE: return STYLE_WARNING;
+    switch ((enum proto_version_state)state) {
+    case VERSION_STATE_CURRENT: return STYLE_GOOD;
+    case VERSION_STATE_RETIRABLE: return STYLE_WARNING;
     default: return STYLE_PLAIN;
     }
 }
@@ -41,7 +42,7 @@ static void add_version(struct table *table, const Quark__Version__V1__ActorType
         return;
     }
 
-    bool is_served = version->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
+    bool is_served = (int)version->unserved == EMPTY_REASON_UNSPECIFIED;
     table_add(table, version->version);
     table_add_styled(table, is_served ? style_of_state((int)version->state) : STYLE_BAD, "%s",
                      show_enum(&quark__version__v1__version_state__descriptor, (int)version->state, room));
@@ -66,7 +67,7 @@ static enum exit_code show_versions_of_types(const void *message)
         has_rest = has_rest || version->rest;
         table_add_format(&table, "%" PRIu64, version->finds);
         show_callers(&table, version->callers, version->n_callers);
-        is_unknown = is_unknown || version->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNKNOWN;
+        is_unknown = is_unknown || (int)version->state == VERSION_STATE_UNKNOWN;
     }
 
     enum exit_code code = table_show(&table);

@@ -12,19 +12,17 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/show.h"
 #include "json/time_text.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__AuditEntry entry_message;
-
-#define EVENT(name) QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_##name
-#define KIND(name) QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_##name
-#define VALUE(name) QUARK__VERSION__V1__AUDITED_RECORD__VALUE_##name
 
 static void add_record(struct table *table, const void *row)
 {
     const entry_message *entry = row;
     char kind[12];
-    bool is_number = entry->kind == KIND(ROLLOUT);
+    bool is_number = (int)entry->kind == RECORD_KIND_ROLLOUT;
     table_add_format(table, "%s %s", show_enum(&quark__version__v1__record_kind__descriptor, (int)entry->kind, kind),
                      entry->key + (is_number ? strspn(entry->key, "0") : 0));
 }
@@ -32,14 +30,15 @@ static void add_record(struct table *table, const void *row)
 /* Returns the name of the build that the operator rejected or allowed to skip, or "" for other entries. */
 static const char *find_build(const entry_message *entry, const service_message *service)
 {
-    for (size_t i = 0; entry->event == EVENT(BUILD_REJECTED) && entry->time != NULL && i < service->n_builds; i++) {
+    for (size_t i = 0; (int)entry->event == CHANGE_EVENT_BUILD_REJECTED && entry->time != NULL && i < service->n_builds;
+         i++) {
         const Google__Protobuf__Timestamp *left_at = service->builds[i]->left_at;
-        if (service->builds[i]->standing == STANDING(REJECTED) && left_at != NULL &&
+        if ((int)service->builds[i]->standing == STANDING_REJECTED && left_at != NULL &&
             left_at->seconds == entry->time->seconds && left_at->nanos == entry->time->nanos) {
             return build_name(service->builds[i]);
         }
     }
-    return entry->event == EVENT(SKIP_ORDERED) && service->skip != NULL ? service->skip->build : "";
+    return (int)entry->event == CHANGE_EVENT_SKIP_ORDERED && service->skip != NULL ? service->skip->build : "";
 }
 
 /* The actor types and versions that the record's key does not name. */
@@ -47,11 +46,11 @@ static void add_versions(struct table *table, const void *row)
 {
     const entry_message *entry = row;
     const Quark__Version__V1__AuditedRecord *record = entry->after != NULL ? entry->after : entry->before;
-    if (record != NULL && record->value_case == VALUE(ROLLOUT)) {
+    if (record != NULL && (int)record->value_case == AUDITED_RECORD_FIELD_ROLLOUT) {
         rollout_add_targets(table, record->rollout);
-    } else if (record != NULL && record->value_case == VALUE(ACTOR_TYPE)) {
+    } else if (record != NULL && (int)record->value_case == AUDITED_RECORD_FIELD_ACTOR_TYPE) {
         table_add_format(table, "%s %s", entry->key, record->actor_type->current_version);
-    } else if (record != NULL && record->value_case == VALUE(SERVICE)) {
+    } else if (record != NULL && (int)record->value_case == AUDITED_RECORD_FIELD_SERVICE) {
         const char *build = find_build(entry, record->service);
         table_add_format(table, "%s%s%s", entry->key, build[0] == '\0' ? "" : " ", build);
     } else {
@@ -63,10 +62,11 @@ static void add_versions(struct table *table, const void *row)
 static void add_subject(struct table *table, const void *row)
 {
     const entry_message *entry = row;
-    if (entry->kind == KIND(ROLLOUT) || entry->kind == KIND(ACTOR_TYPE) || entry->kind == KIND(SERVICE)) {
+    if ((int)entry->kind == RECORD_KIND_ROLLOUT || (int)entry->kind == RECORD_KIND_ACTOR_TYPE ||
+        (int)entry->kind == RECORD_KIND_SERVICE) {
         add_versions(table, entry);
     } else {
-        table_add(table, entry->kind == KIND(POLICY) && entry->key[0] == '\0' ? "(default)" : entry->key);
+        table_add(table, (int)entry->kind == RECORD_KIND_POLICY && entry->key[0] == '\0' ? "(default)" : entry->key);
     }
 }
 

@@ -19,6 +19,9 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "client/qvtctl/commands/stop_check.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/drains/drain.h"
 
@@ -178,25 +181,21 @@ static enum exit_code end_of(const struct awaited_drain *awaited, const drain_me
 {
     drain_phase phase = drain != NULL ? drain->phase : QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED;
     if (awaited->was_gone) {
-        bool has_died = phase == QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST;
+        bool has_died = (int)phase == DRAIN_PHASE_LOST;
         report_notice("%snothing to do: the silo %s", awaited->prefix,
                       has_died ? "died before it was empty" : "is DEAD already");
         return EXIT_DONE;
     }
 
-    switch (phase) {
-    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY:
-        closed_calls_report(drain->closed_grpc_calls, "silo", awaited->silo_id);
-        return EXIT_DONE;
-    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
+    switch ((enum proto_drain_phase)phase) {
+    case DRAIN_PHASE_EMPTY: closed_calls_report(drain->closed_grpc_calls, "silo", awaited->silo_id); return EXIT_DONE;
+    case DRAIN_PHASE_TIMED_OUT:
         return report(EXIT_REFUSED,
                       "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with %s. If its "
                       "actors have homes, it still serves their slots",
                       awaited->prefix, OWN_ADVICE("drain cancel", .arguments = {qvt_slice_text(awaited->silo_id)}));
-    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST:
-        return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited->prefix);
-    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_CANCELLED:
-        return report(EXIT_REFUSED, "%ssomebody cancelled the drain", awaited->prefix);
+    case DRAIN_PHASE_LOST: return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited->prefix);
+    case DRAIN_PHASE_CANCELLED: return report(EXIT_REFUSED, "%ssomebody cancelled the drain", awaited->prefix);
     default: return report(EXIT_REFUSED, "%sthe tracker has lost the drain", awaited->prefix);
     }
 }
@@ -309,7 +308,7 @@ static enum exit_code check_together(struct session *session, const struct selec
     if (check == NULL) {
         return ask_report(session);
     }
-    if (check->result != QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED) {
+    if ((int)check->result != STOP_RESULT_BLOCKED) {
         return EXIT_DONE;
     }
 
@@ -385,6 +384,6 @@ const struct command command_silo_drain = {
     .options_size = sizeof(struct options),
     .rpc = SELECTION_RPC,
     .writes = true,
-    .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING,
+    .preset = SCHEDULING_DRAINING,
     .run = drain,
 };

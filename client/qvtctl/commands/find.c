@@ -15,6 +15,7 @@
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__FindCompatibleSilosRequest find_request;
@@ -161,7 +162,7 @@ static void suggest_versions(struct session *session, char *actor_type)
 static void advise(struct session *session, char *actor_type, const find_response *answer)
 {
     fflush(stdout);
-    if (answer->empty_reason == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE) {
+    if ((int)answer->empty_reason == EMPTY_REASON_UNKNOWN_TYPE) {
         suggest_type(session, actor_type);
         return;
     }

@@ -1,6 +1,7 @@
 #include "client/qvtctl/commands/home_loads.h"
 
 #include "client/qvtctl/cli/output/columns.h"
+#include "quark/version/v1/policy.fields.h"
 
 typedef Quark__Version__V1__GetHomesResponse homes_response;
 
@@ -78,7 +79,7 @@ void home_loads_print(const homes_response *answer)
         has_load |= answer->silos[i]->relative_load > 0 || answer->silos[i]->unhealthy;
     }
 
-    if (answer->balance == QUARK__VERSION__V1__BALANCE__BALANCE_COUNT) {
+    if ((int)answer->balance == BALANCE_COUNT) {
         (void)fputs("The policy balances by count, so load and health move no slots.\n", output());
     }
 

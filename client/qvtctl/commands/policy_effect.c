@@ -12,6 +12,8 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/messages.h"
 #include "quark/version/v1/policy.fields.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 
@@ -145,7 +147,7 @@ static struct names find_meant_services(struct service_lookup *lookup, const cha
     struct names services = none;
     for (size_t i = 0, count = list_silos(lookup); i < count; i++) {
         const silo_info *silo = lookup->silos->silos[i];
-        if (silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD || !offers_type(silo, name)) {
+        if ((int)silo->status == SILO_STATUS_DEAD || !offers_type(silo, name)) {
             continue;
         }
         if (silo->service[0] == '\0') {
@@ -293,7 +295,7 @@ static const char *advise_on_rollout(struct session *session, const rollout_mess
                                      struct rollout_names names)
 {
     struct shell_line advice = shell_line_new(session);
-    if (rollout->state == STATE(RUNNING)) {
+    if ((int)rollout->state == ROLLOUT_STATE_RUNNING) {
         shell_line_add_text(&advice, ". To hold it, run ");
         shell_line_add_text(&advice, OWN_ADVICE("rollout pause", ADVICE_ROLLOUT(names.owner, names.target)));
     }

@@ -11,6 +11,8 @@
 #include "client/qvtctl/cli/steps.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/show.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* ---- list ---- */
@@ -24,7 +26,7 @@ static const struct settings *list_settings;
 static enum exit_code ask_kept_shares(struct session *session, const list_answer *list, unsigned *kept)
 {
     for (size_t i = 0; i < list->n_rollouts; i++) {
-        if (list->rollouts[i]->state == STATE(ROLLED_BACK)) {
+        if ((int)list->rollouts[i]->state == ROLLOUT_STATE_ROLLED_BACK) {
             Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
             request->number = list->rollouts[i]->number;
             const rollout_answer *answer = ask_tracker(session, &rpc_get_rollout, &request->base);
@@ -237,8 +239,6 @@ const struct command command_rollout_start = {
 
 typedef Quark__Version__V1__ControlRolloutRequest control_request;
 
-#define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
-
 struct control_options {
     char *version;
     protobuf_c_boolean dry_run;
@@ -263,15 +263,15 @@ static enum exit_code send_control(struct session *session, const struct invocat
     return rollout_show_controlled(answer, invocation->argument);
 }
 
-static Quark__Version__V1__RolloutAction find_preview(Quark__Version__V1__RolloutAction action)
+static enum proto_rollout_action find_preview(enum proto_rollout_action action)
 {
-    if (action == ACTION(ADVANCE)) {
-        return ACTION(PREVIEW_ADVANCE);
+    if (action == ROLLOUT_ACTION_ADVANCE) {
+        return ROLLOUT_ACTION_PREVIEW_ADVANCE;
     }
-    if (action == ACTION(FREEZE)) {
-        return ACTION(PREVIEW_FREEZE);
+    if (action == ROLLOUT_ACTION_FREEZE) {
+        return ROLLOUT_ACTION_PREVIEW_FREEZE;
     }
-    return ACTION(PREVIEW_ROLLBACK);
+    return ROLLOUT_ACTION_PREVIEW_ROLLBACK;
 }
 
 /* An empty --version is most likely a variable that is not set. The tracker would act on any rollout. */
@@ -279,13 +279,13 @@ static enum exit_code control(const struct invocation *invocation)
 {
     const struct control_options *options = invocation->options;
     control_request *request = (control_request *)invocation->request;
-    const Quark__Version__V1__RolloutAction action = (Quark__Version__V1__RolloutAction)invocation->command->preset;
-    request->action = options->dry_run ? find_preview(action) : action;
+    const enum proto_rollout_action action = (enum proto_rollout_action)invocation->command->preset;
+    request->action = (Quark__Version__V1__RolloutAction)(options->dry_run ? find_preview(action) : action);
 
     if (options->version != NULL && options->version[0] == '\0') {
         return report(EXIT_USAGE, "--version is empty; name a version or a build, or leave the flag out");
     }
-    if (request->action == ACTION(FREEZE) && request->why[0] == '\0') {
+    if ((int)request->action == ROLLOUT_ACTION_FREEZE && request->why[0] == '\0') {
         return report(EXIT_USAGE, "rollout freeze needs --why: the status shows it as the reason");
     }
 
@@ -315,14 +315,14 @@ static const struct flag rollback_flags[] = {
 
 #define CONTROLS(action, its_flags)                                                                                    \
     .argument = "TYPE or SERVICE", .flags = (its_flags), .options_size = sizeof(struct control_options),               \
-    .rpc = {RPC(CONTROL_ROLLOUT, control_rollout), NULL, NULL}, .argument_field = "actor_type",                        \
-    .preset = ACTION(action), .run = control
+    .rpc = {RPC(CONTROL_ROLLOUT, control_rollout), NULL, NULL}, .argument_field = "actor_type", .preset = (action),    \
+    .run = control
 
 const struct command command_rollout_pause = {
     .words = "rollout pause",
     .summary = "Keep a rollout at its present share",
     .details = "`qvtctl rollout resume TYPE` lets it go on.\n",
-    CONTROLS(PAUSE, control_flags),
+    CONTROLS(ROLLOUT_ACTION_PAUSE, control_flags),
 };
 
 const struct command command_rollout_resume = {
@@ -331,14 +331,14 @@ const struct command command_rollout_resume = {
     .details = "This accepts the finding that froze the rollout, for its actor type and this step. Any other finding "
                "stops it\n"
                "again. A finding about an endpoint is accepted for the whole rollout.\n",
-    CONTROLS(RESUME, control_flags),
+    CONTROLS(ROLLOUT_ACTION_RESUME, control_flags),
 };
 
 const struct command command_rollout_advance = {
     .words = "rollout advance",
     .summary = "Begin the next step of a rollout now",
     .details = "The step waits for nothing. The command warns if it ends a freeze, or if silos are missing.\n",
-    CONTROLS(ADVANCE, preview_flags),
+    CONTROLS(ROLLOUT_ACTION_ADVANCE, preview_flags),
 };
 
 const struct command command_rollout_approve = {
@@ -347,7 +347,7 @@ const struct command command_rollout_approve = {
     .details = "The step still needs its time, its silos and its evidence. A frozen rollout cannot be approved.\n"
                "An approval counts only for the step that runs.\n"
                "example: qvtctl rollout approve OrderActor --version 2.1.0 --why 'the smoke test passed'\n",
-    CONTROLS(APPROVE, control_flags),
+    CONTROLS(ROLLOUT_ACTION_APPROVE, control_flags),
 };
 
 const struct command command_rollout_freeze = {
@@ -356,7 +356,7 @@ const struct command command_rollout_freeze = {
     .details = "By default, this rolls a service back, and freezes a rollout of actor types at its share.\n"
                "`--on-bad-version` of `policy update` or `rollout start` changes that. --why is required.\n"
                "example: qvtctl rollout freeze OrderActor --version 2.1.0 --why 'fewer orders are paid'\n",
-    CONTROLS(FREEZE, preview_flags),
+    CONTROLS(ROLLOUT_ACTION_FREEZE, preview_flags),
 };
 
 const struct command command_rollout_rollback = {
@@ -366,5 +366,5 @@ const struct command command_rollout_rollback = {
                "If few old silos are left, they get all actors, or with --gradually as many as they can carry.\n"
                "If none is left, the actors stay on the target.\n"
                "--dry-run shows that first: LOAD is what each silo would carry, as a multiple of its even share.\n",
-    CONTROLS(ROLL_BACK, rollback_flags),
+    CONTROLS(ROLLOUT_ACTION_ROLL_BACK, rollback_flags),
 };

@@ -20,6 +20,7 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/waiter.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
@@ -178,7 +179,8 @@ static enum exit_code show_followed(struct session *session, const struct follow
         view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
 
         code = rollout_show_answer(session, answer, request->actor_type);
-        if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
+        if ((int)answer->rollout->state == ROLLOUT_STATE_ROLLED_BACK && !session->settings->json &&
+            !table_has_names_only()) {
             print_left_behind(session, answer->rollout);
         }
     }

@@ -5,6 +5,8 @@
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/show.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/rollouts/rollout.h"
 
@@ -92,8 +94,6 @@ const struct command command_service_delete = {
 
 /* ---- reject and skip ---- */
 
-#define ACTION(name) QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_##name
-
 struct control_options {
     protobuf_c_boolean withdraw;
 };
@@ -105,7 +105,7 @@ static enum exit_code show_build_control(const void *message)
     if (answer->unchanged) {
         report_notice("nothing was left to do");
     }
-    if (answer->rollout != NULL && answer->rollout->state == STATE(PAUSED)) {
+    if (answer->rollout != NULL && (int)answer->rollout->state == ROLLOUT_STATE_PAUSED) {
         const char *target = build_name(answer->rollout->target_build);
         report_notice("the rollout of build %s is paused; %s lets it go on", target,
                       OWN_ADVICE("rollout resume", ADVICE_ROLLOUT(answer->rollout->service, target)));
@@ -121,9 +121,10 @@ static enum exit_code control_build(const struct invocation *invocation)
     const struct command *command = invocation->command;
     const struct control_options *options = invocation->options;
     Quark__Version__V1__ControlBuildRequest *request = (Quark__Version__V1__ControlBuildRequest *)invocation->request;
-    request->action = options->withdraw ? ACTION(WITHDRAW_SKIP) : (Quark__Version__V1__BuildAction)command->preset;
+    request->action =
+        (Quark__Version__V1__BuildAction)(options->withdraw ? BUILD_ACTION_WITHDRAW_SKIP : command->preset);
 
-    if (invocation->argument_count > 1 || request->action == ACTION(REJECT)) {
+    if (invocation->argument_count > 1 || (int)request->action == BUILD_ACTION_REJECT) {
         if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
             return report(EXIT_USAGE, "%s: give a service and one build; %s lists them", command->words,
                           OWN_ADVICE("services"));
@@ -154,7 +155,7 @@ static const struct flag skip_flags[] = {
     .takes_more = true, .refuses_empty_names = true, .flags = (its_flags),                                             \
     .options_size = sizeof(struct control_options),                                                                    \
     .rpc = {RPC(CONTROL_BUILD, control_build), NULL, show_build_control}, .argument_field = "service",                 \
-    .preset = ACTION(action), .run = control_build
+    .preset = (action), .run = control_build
 
 const struct command command_rollout_reject = {
     .words = "rollout reject",
@@ -163,7 +164,7 @@ const struct command command_rollout_reject = {
     .details = "If it is current, the last proven build that can read the saved states takes its place.\n"
                "The open rollout of a later build pauses. --why is required.\n"
                "example: qvtctl rollout reject orders 41d07e5 --why 'wrong prices'\n",
-    CONTROLS(REJECT, reject_flags),
+    CONTROLS(BUILD_ACTION_REJECT, reject_flags),
 };
 
 const struct command command_rollout_skip = {
@@ -174,5 +175,5 @@ const struct command command_rollout_skip = {
                "If the build has no silo yet, the skip waits for 30 minutes. --why is required.\n"
                "Needed silos, saved states, a freeze and a rejection still hold.\n"
                "example: qvtctl rollout skip orders 7be01c4 --why 'hotfix for the checkout'\n",
-    CONTROLS(SKIP, skip_flags),
+    CONTROLS(BUILD_ACTION_SKIP, skip_flags),
 };

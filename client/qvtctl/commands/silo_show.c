@@ -12,13 +12,15 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "client/qvtctl/rollout/show.h"
+#include "quark/version/v1/homes.fields.h"
+#include "quark/version/v1/silo.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 
 static bool is_dead(const silo_info *silo)
 {
-    return silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+    return (int)silo->status == SILO_STATUS_DEAD;
 }
 
 /* Whether a dead silo has fallen silent or has crashed. Otherwise it has ended in order. */
@@ -32,14 +34,14 @@ static bool has_failed(const silo_info *silo)
 /* The scheduling of a dead silo has no effect. */
 static bool has_special_scheduling(const silo_info *silo)
 {
-    return !is_dead(silo) && silo->scheduling != QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
+    return !is_dead(silo) && (int)silo->scheduling != SCHEDULING_SCHEDULABLE;
 }
 
 static enum style style_of(const silo_info *silo)
 {
-    switch (silo->status) {
-    case QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD: return has_failed(silo) ? STYLE_BAD : STYLE_PLAIN;
-    case QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE:
+    switch ((enum proto_silo_status)silo->status) {
+    case SILO_STATUS_DEAD: return has_failed(silo) ? STYLE_BAD : STYLE_PLAIN;
+    case SILO_STATUS_ACTIVE:
         return silo->suspect || silo->unhealthy || silo->shares_address_with[0] != '\0' ? STYLE_WARNING : STYLE_GOOD;
     default: return STYLE_WARNING;
     }
@@ -102,7 +104,7 @@ static void add_type(struct table *table, const char *actor_type, const Quark__V
 {
     char room[12];
     table_add(table, "serves");
-    if (info == NULL || info->homed == QUARK__VERSION__V1__HOMED__HOMED_UNSPECIFIED) {
+    if (info == NULL || (int)info->homed == HOMED_UNSPECIFIED) {
         table_add_format(table, "%s %s", actor_type, show_type_version(info));
     } else {
         table_add_format(table, "%s %s, with homes (%s)", actor_type, show_type_version(info),

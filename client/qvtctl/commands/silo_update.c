@@ -13,14 +13,13 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "client/qvtctl/commands/undo.h"
+#include "quark/version/v1/silo.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 typedef Quark__Version__V1__SiloInfo__LabelsEntry label_entry;
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UpdateSiloResponse update_answer;
-
-#define SCHEDULING(name) QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##name
 
 static const struct flag update_flags[] = {
     {"--status", "joining|active|shutting_down|dead", "the new status; it only moves forward", .field = "silo.status"},
@@ -76,9 +75,8 @@ static const struct rpc UPDATE = {RPC(UPDATE_SILO, update_silo), NULL, show_upda
  * nothing left to drain or to end, so the answer then has its record as it is. */
 static update_answer *send_update(struct session *session, update_request *request)
 {
-    bool only_ends_it = request->update_mask->n_paths == 1 &&
-                        (request->silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD ||
-                         request->silo->scheduling == SCHEDULING(DRAINING));
+    bool only_ends_it = request->update_mask->n_paths == 1 && ((int)request->silo->status == SILO_STATUS_DEAD ||
+                                                               (int)request->silo->scheduling == SCHEDULING_DRAINING);
     update_answer *answer = ask_tracker(session, &UPDATE, &request->base);
     if (answer != NULL || !only_ends_it || !ask_found_silo_dead(&session->error)) {
         return answer;
@@ -97,9 +95,9 @@ static update_answer *send_update(struct session *session, update_request *reque
  * answer, and changes nothing. */
 static bool has_cancelled_drain(const silo_info *before, const silo_info *after)
 {
-    const bool was_draining = before->scheduling == SCHEDULING(DRAINING) && before->displaced_by[0] == '\0';
-    const bool lives = after->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
-    return was_draining && lives && after->scheduling != SCHEDULING(DRAINING) &&
+    const bool was_draining = (int)before->scheduling == SCHEDULING_DRAINING && before->displaced_by[0] == '\0';
+    const bool lives = (int)after->status != SILO_STATUS_DEAD;
+    return was_draining && lives && (int)after->scheduling != SCHEDULING_DRAINING &&
            after->mod_revision > before->mod_revision;
 }
 
@@ -107,7 +105,7 @@ static bool has_cancelled_drain(const silo_info *before, const silo_info *after)
 static update_answer *update_and_warn(struct session *session, update_request *request)
 {
     const Quark__Version__V1__Scheduling scheduling = request->silo->scheduling;
-    if (scheduling != SCHEDULING(CORDONED) && scheduling != SCHEDULING(STAGED)) {
+    if ((int)scheduling != SCHEDULING_CORDONED && (int)scheduling != SCHEDULING_STAGED) {
         return send_update(session, request);
     }
 
@@ -129,7 +127,7 @@ static update_answer *update_and_warn(struct session *session, update_request *r
 static enum exit_code confirm_scheduling(struct harm_check *check, struct shell_line *undo,
                                          const struct selection *selection, Quark__Version__V1__Scheduling scheduling)
 {
-    if (scheduling == SCHEDULING(UNSPECIFIED) || scheduling == SCHEDULING(DRAINING)) {
+    if ((int)scheduling == SCHEDULING_UNSPECIFIED || (int)scheduling == SCHEDULING_DRAINING) {
         return EXIT_DONE;
     }
 
@@ -258,26 +256,26 @@ static const struct flag schedule_flags[] = {
 /* What cordon, stage and uncordon have in common. */
 #define SCHEDULES(value)                                                                                               \
     .argument = "[SILO-ID...]", .takes_more = true, .flags = schedule_flags,                                           \
-    .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC, .writes = true,                            \
-    .preset = SCHEDULING(value), .run = schedule
+    .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC, .writes = true, .preset = (value),         \
+    .run = schedule
 
 const struct command command_silo_cordon = {
     .words = "silo cordon",
     .summary = "Keep new actors away from a silo; it keeps its own",
     .details = "This holds until `qvtctl silo uncordon`, even if the silo registers again.\n",
-    SCHEDULES(CORDONED),
+    SCHEDULES(SCHEDULING_CORDONED),
 };
 
 const struct command command_silo_stage = {
     .words = "silo stage",
     .summary = "Offer a silo only to callers that ask for exactly its version",
     .details = "This holds until `qvtctl silo uncordon`, even if the silo registers again.\n",
-    SCHEDULES(STAGED),
+    SCHEDULES(SCHEDULING_STAGED),
 };
 
 const struct command command_silo_uncordon = {
     .words = "silo uncordon",
     .summary = "Offer a silo to all compatible callers again",
     .details = "Ends cordon, stage and drain.\n",
-    SCHEDULES(SCHEDULABLE),
+    SCHEDULES(SCHEDULING_SCHEDULABLE),
 };

@@ -23,6 +23,11 @@
 #include "client/qvtctl/commands/snapshot_file.h"
 #include "client/qvtctl/commands/undo.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/policy.fields.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* ---- snapshots of trackers that lack GetSnapshot ---- */
@@ -67,8 +72,8 @@ static qvt_status add_policies(struct session *session, snapshot_message *snapsh
 /* Adds the silo as GetSnapshot would, if operators have set its scheduling. */
 static void add_silo(struct session *session, snapshot_message *snapshot, const Quark__Version__V1__SiloInfo *silo)
 {
-    bool drains = silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
-    bool is_dead = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+    bool drains = (int)silo->scheduling == SCHEDULING_DRAINING;
+    bool is_dead = (int)silo->status == SILO_STATUS_DEAD;
     if (silo->scheduling <= QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE || (drains && is_dead)) {
         return;
     }
@@ -216,17 +221,17 @@ const struct command command_snapshot_save = {
 /* "policy Order", "default policy", "silo orders-1" as a cell. */
 static void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKind kind, const char *key)
 {
-    if (kind == QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY && key[0] == '\0') {
+    if ((int)kind == RECORD_KIND_POLICY && key[0] == '\0') {
         table_add(table, "default policy");
         return;
     }
 
-    switch (kind) {
-    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO: table_add_format(table, "silo %s", key); break;
-    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY: table_add_format(table, "policy %s", key); break;
-    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SETTING: table_add_format(table, "setting %s", key); break;
-    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_ACTOR_TYPE: table_add_format(table, "type %s", key); break;
-    case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SERVICE: table_add_format(table, "service %s", key); break;
+    switch ((enum proto_record_kind)kind) {
+    case RECORD_KIND_SILO: table_add_format(table, "silo %s", key); break;
+    case RECORD_KIND_POLICY: table_add_format(table, "policy %s", key); break;
+    case RECORD_KIND_SETTING: table_add_format(table, "setting %s", key); break;
+    case RECORD_KIND_ACTOR_TYPE: table_add_format(table, "type %s", key); break;
+    case RECORD_KIND_SERVICE: table_add_format(table, "service %s", key); break;
     default: table_add_format(table, "kind %d %s", (int)kind, key); break;
     }
 }
@@ -235,8 +240,7 @@ static void add_policy(struct table *table, const Quark__Version__V1__Policy *po
 {
     char mode[12];
     char selector[12];
-    bool all = policy->selector == QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED ||
-               policy->selector == QUARK__VERSION__V1__SELECTOR__SELECTOR_ALL;
+    bool all = (int)policy->selector == SELECTOR_UNSPECIFIED || (int)policy->selector == SELECTOR_ALL;
     table_add_format(table, "%s%s%s%s%s%s", show_mode(policy, mode), show_no_older(policy),
                      policy->range[0] != '\0' ? " " : "", policy->range, all ? "" : ", ",
                      all ? "" : show_selector(policy, selector));
@@ -247,7 +251,7 @@ static void add_service(struct table *table, const Quark__Version__V1__Service *
     const Quark__Version__V1__Build *current = service->n_builds == 0 ? NULL : service->builds[0];
     size_t rejected = 0;
     for (size_t i = 0; i < service->n_builds; i++) {
-        if (service->builds[i]->standing == QUARK__VERSION__V1__STANDING__STANDING_REJECTED) {
+        if ((int)service->builds[i]->standing == STANDING_REJECTED) {
             rejected++;
         }
     }
@@ -368,12 +372,11 @@ static const restore_response *ask_restore(struct session *session, const struct
 
 static const char *describe(Quark__Version__V1__RestoreOutcome outcome)
 {
-    switch (outcome) {
-    case QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_CREATED: return "new";
-    case QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_REPLACED: return "replaced";
-    case QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NEWER: return "newer than the snapshot";
-    case QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NOT_REGISTERED:
-        return "not registered: drain it again when it is";
+    switch ((enum proto_restore_outcome)outcome) {
+    case RESTORE_OUTCOME_CREATED: return "new";
+    case RESTORE_OUTCOME_REPLACED: return "replaced";
+    case RESTORE_OUTCOME_NEWER: return "newer than the snapshot";
+    case RESTORE_OUTCOME_NOT_REGISTERED: return "not registered: drain it again when it is";
     default: return "unchanged";
     }
 }
@@ -395,7 +398,7 @@ static enum exit_code show_report(const restore_response *answer)
     struct table table = TABLE_INIT(2);
     for (size_t i = 0; i < report->n_records; i++) {
         const Quark__Version__V1__RestoredRecord *record = report->records[i];
-        if (record->outcome != QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_UNCHANGED) {
+        if ((int)record->outcome != RESTORE_OUTCOME_UNCHANGED) {
             snapshot_show_name(&table, record->kind, record->key);
             table_add(&table, describe(record->outcome));
         }

@@ -25,6 +25,7 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/wrapper/identity.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* Each text is as the user typed it, with commas between the entries. NULL: the flag was not given. */
@@ -137,9 +138,9 @@ static enum exit_code what_if_read(const struct invocation *invocation, Protobuf
 
 static enum style style_of(int result)
 {
-    switch (result) {
-    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE: return STYLE_GOOD;
-    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED: return STYLE_WARNING;
+    switch ((enum proto_stop_result)result) {
+    case STOP_RESULT_SAFE: return STYLE_GOOD;
+    case STOP_RESULT_DEGRADED: return STYLE_WARNING;
     default: return STYLE_BAD;
     }
 }
@@ -213,9 +214,9 @@ void stop_show(const stop_answer *answer)
 /* The exit code of `silo can-stop`. */
 static enum exit_code stop_code(int result)
 {
-    switch (result) {
-    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE: return EXIT_DONE;
-    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED: return EXIT_DEGRADED;
+    switch ((enum proto_stop_result)result) {
+    case STOP_RESULT_SAFE: return EXIT_DONE;
+    case STOP_RESULT_DEGRADED: return EXIT_DEGRADED;
     default: return EXIT_BLOCKED;
     }
 }

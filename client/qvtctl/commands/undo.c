@@ -9,7 +9,9 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/messages.h"
 #include "json/message.h"
+#include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__Snapshot snapshot_message;
@@ -17,8 +19,6 @@ typedef Quark__Version__V1__Record record_message;
 typedef Quark__Version__V1__SiloInfo silo_info;
 typedef Quark__Version__V1__ListSilosResponse silo_list;
 typedef Quark__Version__V1__ActorTypeState type_state;
-
-#define HOLDS(name) QUARK__VERSION__V1__RECORD__VALUE_##name
 
 /* Returns a request that reads the line's cluster. */
 static ProtobufCMessage *new_read(const struct shell_line *line, const struct rpc *rpc)
@@ -236,7 +236,7 @@ static bool is_rejected_in(const service_message *service, const build_message *
 {
     for (size_t i = 0; i < service->n_builds; i++) {
         if (service->builds[i]->key == build->key) {
-            return service->builds[i]->standing == STANDING(REJECTED);
+            return (int)service->builds[i]->standing == STANDING_REJECTED;
         }
     }
     return false;
@@ -254,7 +254,7 @@ static void add_build_command(struct shell_line *line, const char *words, const 
 static const build_message *find_remaining_build(const service_message *old, const service_message *restored)
 {
     for (size_t i = 0; i < restored->n_builds; i++) {
-        if (restored->builds[i]->standing == STANDING(PROVEN) && !is_rejected_in(old, restored->builds[i])) {
+        if ((int)restored->builds[i]->standing == STANDING_PROVEN && !is_rejected_in(old, restored->builds[i])) {
             return restored->builds[i];
         }
     }
@@ -272,7 +272,7 @@ static void bring_builds_back(struct shell_line *line, const service_message *ol
     }
 
     for (size_t i = 0; i < restored->n_builds; i++) {
-        if (restored->builds[i]->standing != STANDING(REJECTED) && is_rejected_in(old, restored->builds[i])) {
+        if ((int)restored->builds[i]->standing != STANDING_REJECTED && is_rejected_in(old, restored->builds[i])) {
             add_build_command(line, "rollout reject", old, restored->builds[i]);
         }
     }
@@ -313,9 +313,9 @@ static void undo_restored_settings(struct shell_line *line, struct session *sess
 
     for (size_t i = 0; i < snapshot->n_records; i++) {
         const record_message *record = snapshot->records[i]->record;
-        if (record->value_case == HOLDS(POLICY)) {
+        if ((int)record->value_case == RECORD_FIELD_POLICY) {
             policy_change_add(&policies, line->memory, record->key, record->policy);
-        } else if (record->value_case == HOLDS(SILO)) {
+        } else if ((int)record->value_case == RECORD_FIELD_SILO) {
             collect_silo(line->memory, &silos, all, record->key, record->silo->scheduling);
         }
     }
@@ -333,9 +333,9 @@ static void undo_restored_builds(struct shell_line *line, struct session *sessio
 
     for (size_t i = 0; i < snapshot->n_records; i++) {
         const record_message *record = snapshot->records[i]->record, *old = find_record(present->snapshot, record);
-        if (record->value_case == HOLDS(ACTOR_TYPE)) {
+        if ((int)record->value_case == RECORD_FIELD_ACTOR_TYPE) {
             bring_type_back(line, record->key, old != NULL ? old->actor_type : NULL, record->actor_type);
-        } else if (record->value_case == HOLDS(SERVICE) && old != NULL) {
+        } else if ((int)record->value_case == RECORD_FIELD_SERVICE && old != NULL) {
             bring_builds_back(line, old->service, record->service);
         }
     }

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/qvtctl/cli/ask.h"
+#include "quark/version/v1/silo.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
@@ -16,7 +17,7 @@ const proxies_answer *checks_ask_proxies(struct release *release, const struct b
 
     request->incarnations = command_alloc(&session->memory, build->silo_count * sizeof *request->incarnations);
     for (size_t i = 0; i < min_size(build->silo_count, ASKED_SILOS_MAX); i++) {
-        if (build->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE) {
+        if ((int)build->silos[i]->status == SILO_STATUS_ACTIVE) {
             request->incarnations[request->n_incarnations++] = build->silos[i]->incarnation;
         }
     }
@@ -64,8 +65,7 @@ qvt_status checks_read(struct release *release, const struct build_state *build)
 static bool has_healthy_silo(const struct build_state *build)
 {
     for (size_t i = 0; i < build->silo_count; i++) {
-        if (build->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE &&
-            !build->silos[i]->suspect) {
+        if ((int)build->silos[i]->status == SILO_STATUS_ACTIVE && !build->silos[i]->suspect) {
             return true;
         }
     }

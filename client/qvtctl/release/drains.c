@@ -4,6 +4,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/lost_pins.h"
+#include "quark/version/v1/upgrade.fields.h"
 
 const Quark__Version__V1__Drain *drains_get(struct session *session, const silo_message *silo)
 {
@@ -101,9 +102,9 @@ enum outcome drains_advance_surplus(struct release *release, const silo_message 
     const Quark__Version__V1__Drain *drain = drains_get(release->session, silo);
     lost_pins_collect(release);
 
-    if (drain != NULL && drain->phase == PHASE(TIMED_OUT)) {
+    if (drain != NULL && (int)drain->phase == DRAIN_PHASE_TIMED_OUT) {
         return drains_fail_by_timeout(release, release->build, silo);
     }
-    *is_empty &= drain != NULL && drain->phase == PHASE(EMPTY);
+    *is_empty &= drain != NULL && (int)drain->phase == DRAIN_PHASE_EMPTY;
     return OUTCOME_OK;
 }

@@ -3,8 +3,7 @@
 #define QVT_CLIENT_QVTCTL_RELEASE_DRAINS_H
 
 #include "client/qvtctl/release/release.h"
-
-#define PHASE(name) QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_##name
+#include "quark/version/v1/silo.fields.h"
 
 enum drain_reason {
     DRAIN_UNNEEDED, /* the tracker refuses or cancels the drain if the build is needed */
@@ -14,7 +13,7 @@ enum drain_reason {
 
 static inline bool silo_is_draining(const silo_message *silo)
 {
-    return silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
+    return (int)silo->scheduling == SCHEDULING_DRAINING;
 }
 
 /* NULL: the silo has no drain, or the call has failed. The session then has the error. */

@@ -15,6 +15,8 @@
 #include "client/qvtctl/release/result.h"
 #include "client/qvtctl/release/rollout_request.h"
 #include "client/qvtctl/release/trial/trial.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/start.h"
 
 enum { QUIET_MS = 10000, ASK_PLATFORM_EVERY_POLLS = 6, ASK_FAULTS_EVERY_POLLS = 2 };
@@ -38,7 +40,7 @@ static enum outcome poll_with_checks(struct release *release)
         OUTCOME_TRY(release_poll(release));
         const struct build_state own = release_find_build(release, release->build);
         if (!own.is_current) {
-            const bool starts = release_rollout_waits_for(release, WAIT(START));
+            const bool starts = release_rollout_waits_for(release, ROLLOUT_WAIT_START);
             release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
             return OUTCOME_OK;
         }
@@ -68,7 +70,8 @@ static enum rollout_result judge_release(const struct release *release, const st
 /* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
 static const char *describe_missing_silos(const struct release *release, const struct build_state *own)
 {
-    if (release_rollout_waits_for(release, WAIT(SILOS)) || release_rollout_waits_for(release, WAIT(START))) {
+    if (release_rollout_waits_for(release, ROLLOUT_WAIT_SILOS) ||
+        release_rollout_waits_for(release, ROLLOUT_WAIT_START)) {
         return release->observed.answer->progress->waits_for;
     }
 
@@ -160,7 +163,8 @@ static void show_progress(struct release *release, struct follower *follower, co
     }
     follower->has_printed_missing_silos = lacks_for_long;
 
-    if (missing_silos == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
+    if (missing_silos == NULL && own->record != NULL &&
+        (own->is_target || (int)own->record->standing != STANDING_PROVEN)) {
         progress_show(&follower->progress, release);
     }
     if (own->is_target && !release->force) {

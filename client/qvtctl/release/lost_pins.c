@@ -6,10 +6,9 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/release/checks.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/drains/drain.h"
 #include "rules/guard/votes.h"
-
-#define PINS(name) QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_##name
 
 typedef Quark__Version__V1__ProxiedSilo proxied_silo;
 typedef void silo_visitor(struct release *release, const proxied_silo *silo);
@@ -100,7 +99,7 @@ void lost_pins_begin(struct release *release)
 static bool has_drain_ended_used_pins(const proxied_silo *silo)
 {
     const Quark__Version__V1__PinnedUsers *pins = silo->pinned_users;
-    return pins->drain == PINS(ENDED) && !silo->rolled_back && pins->idle != NULL &&
+    return (int)pins->drain == DRAIN_PINS_ENDED && !silo->rolled_back && pins->idle != NULL &&
            command_milliseconds(pins->idle, 0) < command_milliseconds(silo->pin_idle_limit, 0);
 }
 
@@ -114,7 +113,7 @@ static void add_losses(struct release *release, const proxied_silo *silo)
 
     votes_merge_bitmap(lost->users, qvt_slice_make(pins->lost_pins.data, pins->lost_pins.len));
     lost->has_uncounted |= has_drain_ended_used_pins(silo);
-    lost->is_awaited |= pins->drain == PINS(AWAITED);
+    lost->is_awaited |= (int)pins->drain == DRAIN_PINS_AWAITED;
 }
 
 void lost_pins_collect(struct release *release)

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/trial/trial.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
 
 /* A good rollout often waits for the next report of a proxy or a silo. Such a wait ends within this time. */
@@ -33,7 +34,7 @@ static void follow_wait(struct progress *progress, const rollout_answer *answer)
         *progress = now;
     } else if (now.wait != progress->wait) {
         /* The end of a pause is an event, so the next wait gets a line again. */
-        if (progress->wait == WAIT(RESUME)) {
+        if ((int)progress->wait == ROLLOUT_WAIT_RESUME) {
             progress->printed_waits = 0;
         }
         progress->wait = now.wait;
@@ -50,13 +51,13 @@ static bool has_wait_lasted(const struct progress *progress)
 static bool is_line_due(const struct progress *progress, const struct release *release)
 {
     const rollout_message *rollout = release->observed.answer->rollout;
-    switch (progress->wait) {
-    case WAIT(NOTHING):
-    case WAIT(OPERATOR): return false; /* the next step or the result follows at once */
-    case WAIT(UNSPECIFIED):            /* an older tracker does not tell the kind of wait */
-    case WAIT(APPROVAL):
-    case WAIT(RESUME): return true;
-    case WAIT(TIME): break;
+    switch ((enum proto_rollout_wait)progress->wait) {
+    case ROLLOUT_WAIT_NOTHING:
+    case ROLLOUT_WAIT_OPERATOR: return false; /* the next step or the result follows at once */
+    case ROLLOUT_WAIT_UNSPECIFIED:            /* an older tracker does not tell the kind of wait */
+    case ROLLOUT_WAIT_APPROVAL:
+    case ROLLOUT_WAIT_RESUME: return true;
+    case ROLLOUT_WAIT_TIME: break;
     default: return has_wait_lasted(progress);
     }
 
@@ -74,11 +75,11 @@ static void print_wait(const struct progress *progress, const struct release *re
     (void)utf8_format(step, sizeof step, "rollout %" PRIu64 ", step %" PRIu32 "/%zu", rollout->number,
                       rollout->step + 1, rollout->n_steps);
 
-    if (progress->wait == WAIT(FRESH_CALLS)) {
+    if ((int)progress->wait == ROLLOUT_WAIT_FRESH_CALLS) {
         /* The tracker's text has the finding, which the last line would repeat. */
         release_print(release, "%s: waits for fresh %s, to check a suspicion; %s shows it", step,
                       finding_words(rollout).calls, status);
-    } else if (progress->wait == WAIT(APPROVAL) && rollout_is_at_zero(rollout)) {
+    } else if ((int)progress->wait == ROLLOUT_WAIT_APPROVAL && rollout_is_at_zero(rollout)) {
         /* trial_hint_at_flags adds how the rollout can go on. */
         release_begin_line(release, "%s: waits for approval; for testers, see %s", step, status);
     } else {

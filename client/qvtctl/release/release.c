@@ -17,12 +17,13 @@
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/silo_build.h"
 #include "client/qvtctl/release/trial/trial.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
 #include "rules/rollouts/build_key.h"
 
 enum { START_TIMEOUT_MS = 5 * 60000 };
-
-#define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
 
 int64_t release_start_timeout_ms(const struct release *release)
 {
@@ -87,7 +88,8 @@ void release_end_line(const struct release *release)
 
 qvt_status release_list_silos(struct release *release)
 {
-    static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
+    static Quark__Version__V1__SiloStatus living[] = {(int)SILO_STATUS_JOINING, (int)SILO_STATUS_ACTIVE,
+                                                      (int)SILO_STATUS_SHUTTING_DOWN};
     struct session *session = release->session;
     Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &rpc_list_silos);
     request->statuses = living;
@@ -230,16 +232,16 @@ struct build_state release_find_silos(const struct release *release, const build
     return state;
 }
 
-bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait)
+bool release_rollout_waits_for(const struct release *release, enum proto_rollout_wait wait)
 {
     const rollout_answer *answer = release->observed.answer;
-    return answer != NULL && answer->progress != NULL && answer->progress->wait == wait;
+    return answer != NULL && answer->progress != NULL && (enum proto_rollout_wait)answer->progress->wait == wait;
 }
 
 bool release_waits_for_trial(const struct release *release)
 {
-    const bool is_ready =
-        release_rollout_waits_for(release, WAIT(TIME)) || release_rollout_waits_for(release, WAIT(APPROVAL));
+    const bool is_ready = release_rollout_waits_for(release, ROLLOUT_WAIT_TIME) ||
+                          release_rollout_waits_for(release, ROLLOUT_WAIT_APPROVAL);
     return release->trial != NULL && is_ready && rollout_is_at_zero(release->observed.answer->rollout);
 }
 
@@ -259,7 +261,7 @@ static bool is_explained_by_wait(const rollout_answer *answer)
     }
 
     const rollout_message *rollout = answer->rollout;
-    return rollout->state != STATE(FROZEN) || (rollout->reason[0] == '\0' && rollout->decision == NULL);
+    return (int)rollout->state != ROLLOUT_STATE_FROZEN || (rollout->reason[0] == '\0' && rollout->decision == NULL);
 }
 
 static const char *describe_wait(const struct release *release)

@@ -7,12 +7,11 @@
 
 #include "client/qvtctl/release/tool.h"
 #include "client/qvtctl/rollout/waiter.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
 enum { RELEASE_COMMAND_MAX = 512, RELEASE_LINE_MAX = 1024, HTTP_STATUS_END = 600 };
-
-#define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
 
 struct release;
 
@@ -154,7 +153,7 @@ struct build_state release_find_build(const struct release *release, const char 
 struct build_state release_find_silos(const struct release *release, const build_message *build);
 
 /* Whether the build's rollout waits for this. */
-bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
+bool release_rollout_waits_for(const struct release *release, enum proto_rollout_wait wait);
 
 /* Whether the build's rollout waits at 0 %, and the release itself will approve or reject it. */
 bool release_waits_for_trial(const struct release *release);

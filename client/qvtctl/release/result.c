@@ -6,6 +6,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/guard/finding.h"
 
 enum { UNSEEN_NAMED_MAX = 3 };
@@ -61,11 +62,11 @@ void result_show(const struct release *release)
     }
 
     pass_on_warnings_of_silos(answer);
-    switch (answer->rollout->state) {
-    case STATE(COMPLETED): show_completion(release, answer->rollout); break;
-    case STATE(FROZEN): show_stop(release, answer, "FROZEN"); break;
-    case STATE(ROLLED_BACK): show_stop(release, answer, "ROLLED_BACK"); break;
-    case STATE(REPLACED): show_stop(release, answer, "REPLACED"); break;
+    switch ((enum proto_rollout_state)answer->rollout->state) {
+    case ROLLOUT_STATE_COMPLETED: show_completion(release, answer->rollout); break;
+    case ROLLOUT_STATE_FROZEN: show_stop(release, answer, "FROZEN"); break;
+    case ROLLOUT_STATE_ROLLED_BACK: show_stop(release, answer, "ROLLED_BACK"); break;
+    case ROLLOUT_STATE_REPLACED: show_stop(release, answer, "REPLACED"); break;
     default: break; /* the last line says what an open rollout waits for */
     }
 }

@@ -4,6 +4,7 @@
 
 #include "client/qvtctl/cli/session.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/semver.h"
 
 typedef Quark__Version__V1__Rollout rollout_message;
@@ -14,13 +15,10 @@ typedef Quark__Version__V1__Service service_message;
 typedef Quark__Version__V1__Build build_message;
 typedef Quark__Version__V1__BuildNeed need_message;
 
-#define STATE(name) QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_##name
-#define STANDING(name) QUARK__VERSION__V1__STANDING__STANDING_##name
-
 /* NULL: no build is current. */
 static inline const build_message *service_current(const service_message *service)
 {
-    bool has_one = !service->settling && service->n_builds > 0 && service->builds[0]->standing == STANDING(PROVEN);
+    bool has_one = !service->settling && service->n_builds > 0 && (int)service->builds[0]->standing == STANDING_PROVEN;
     return has_one ? service->builds[0] : NULL;
 }
 
@@ -58,7 +56,8 @@ struct rollout_names rollout_names(const rollout_message *rollout, const rollout
 
 static inline bool rollout_is_open(const rollout_message *rollout)
 {
-    return rollout->state == STATE(RUNNING) || rollout->state == STATE(PAUSED) || rollout->state == STATE(FROZEN);
+    return (int)rollout->state == ROLLOUT_STATE_RUNNING || (int)rollout->state == ROLLOUT_STATE_PAUSED ||
+           (int)rollout->state == ROLLOUT_STATE_FROZEN;
 }
 
 /* Whether the rollout is in a first step of 0 %, where only testers reach the target. */
@@ -70,7 +69,7 @@ static inline bool rollout_is_at_zero(const rollout_message *rollout)
 /* Whether the rollout has ended without making its target current. */
 static inline bool rollout_has_failed(const rollout_message *rollout)
 {
-    return rollout->state == STATE(ROLLED_BACK) || rollout->state == STATE(REPLACED);
+    return (int)rollout->state == ROLLOUT_STATE_ROLLED_BACK || (int)rollout->state == ROLLOUT_STATE_REPLACED;
 }
 
 static inline const char *rollout_target(const rollout_message *rollout, const rollout_type_message *type)

@@ -16,13 +16,13 @@
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/rpcs.h"
 #include "client/qvtctl/rollout/endpoints.h"
+#include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
 
 typedef Quark__Version__V1__Comparison comparison_message;
 typedef Quark__Version__V1__ComparedCalls calls_message;
-
-#define VERDICT(name) QUARK__VERSION__V1__VERDICT__VERDICT_##name
 
 /* A summary names at most so many types or warnings. */
 enum { FEW = 5 };
@@ -41,9 +41,9 @@ void build_add_standing(struct table *table, Quark__Version__V1__Standing standi
 {
     char room[12];
     enum style style = STYLE_PLAIN;
-    if (standing == STANDING(PROVEN)) {
+    if ((int)standing == STANDING_PROVEN) {
         style = STYLE_GOOD;
-    } else if (standing == STANDING(REJECTED)) {
+    } else if ((int)standing == STANDING_REJECTED) {
         style = STYLE_BAD;
     }
     table_add_styled(table, style, "%s", show_enum(&quark__version__v1__standing__descriptor, (int)standing, room));
@@ -96,11 +96,11 @@ static void add_state(struct table *table, const rollout_message *rollout)
 {
     char room[12];
     enum style style = STYLE_PLAIN;
-    if (rollout->state == STATE(COMPLETED)) {
+    if ((int)rollout->state == ROLLOUT_STATE_COMPLETED) {
         style = STYLE_GOOD;
-    } else if (rollout->state == STATE(FROZEN)) {
+    } else if ((int)rollout->state == ROLLOUT_STATE_FROZEN) {
         style = STYLE_BAD;
-    } else if (rollout->state == STATE(PAUSED)) {
+    } else if ((int)rollout->state == ROLLOUT_STATE_PAUSED) {
         style = STYLE_WARNING;
     }
 
@@ -123,7 +123,8 @@ static void add_step(struct table *table, const rollout_message *rollout, const 
         return;
     }
 
-    bool has_none = rollout_has_failed(rollout) || (rollout->state == STATE(FROZEN) && rollout->decision == NULL);
+    bool has_none =
+        rollout_has_failed(rollout) || ((int)rollout->state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL);
     unsigned planned = steps->steps[rollout->step]->basis_points;
     unsigned grown = step_state_of(rollout) == NULL ? 0 : rollout->step_state->basis_points;
     unsigned control = step_state_of(rollout) == NULL ? 0 : rollout->step_state->control_basis_points;
@@ -207,7 +208,7 @@ unsigned rollout_kept_share(Quark__Version__V1__BuildLoad *const *loads, size_t 
 {
     unsigned kept = 0;
     for (size_t i = 0; i < count; i++) {
-        if (loads[i]->target && loads[i]->standing == STANDING(REJECTED) && loads[i]->basis_points > kept) {
+        if (loads[i]->target && (int)loads[i]->standing == STANDING_REJECTED && loads[i]->basis_points > kept) {
             kept = loads[i]->basis_points;
         }
     }
@@ -295,7 +296,7 @@ static void add_comparison(struct table *table, const rollout_message *rollout, 
     const struct rollout_names names = rollout_names(rollout, find_type(rollout, comparison->actor_type));
     char room[12];
     table_add(table, comparison->actor_type);
-    if (comparison->verdict != VERDICT(UNSPECIFIED)) {
+    if ((int)comparison->verdict != VERDICT_UNSPECIFIED) {
         table_add(table, show_verdict(comparison, room));
     } else {
         table_add_format(table, "not compared: each version needs 200 %s in this step", finding_words(rollout).calls);
@@ -325,9 +326,9 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
         const comparison_message *comparison = progress->comparisons[i];
         sum_calls(&target, comparison->target);
         sum_calls(&current, comparison->current);
-        if (comparison->verdict == VERDICT(NOT_WORSE)) {
+        if ((int)comparison->verdict == VERDICT_NOT_WORSE) {
             good++;
-        } else if (comparison->verdict != VERDICT(UNSPECIFIED)) {
+        } else if ((int)comparison->verdict != VERDICT_UNSPECIFIED) {
             if (bad < FEW) {
                 add_comparison(table, answer->rollout, comparison);
             }
@@ -349,8 +350,8 @@ static void add_audit_reason(struct table *table, const Quark__Version__V1__Audi
                              const rollout_message *after)
 {
     const comparison_message *finding = after->decision;
-    bool stops = entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_FROZEN ||
-                 entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+    bool stops =
+        (int)entry->event == CHANGE_EVENT_ROLLOUT_FROZEN || (int)entry->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
     if (!stops || finding == NULL || finding->target == NULL || finding->current == NULL || after->reason[0] != '\0') {
         table_add(table, entry->why);
         return;
@@ -398,7 +399,7 @@ static bool has_few_calls(const Quark__Version__V1__RolloutProgress *progress)
 {
     bool has_few = false;
     for (size_t i = 0; i < progress->n_comparisons; i++) {
-        has_few = has_few || progress->comparisons[i]->verdict == VERDICT(UNSPECIFIED);
+        has_few = has_few || (int)progress->comparisons[i]->verdict == VERDICT_UNSPECIFIED;
     }
     return has_few;
 }
@@ -423,7 +424,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
     table_add_pair(table, "tester header", progress->tester_header);
     table_add_pair(table, "no testers", progress->no_testers_reason);
 
-    bool says_time = progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_TIME;
+    bool says_time = (int)progress->wait == ROLLOUT_WAIT_TIME;
     if (!says_time && progress->step_left != NULL && progress->step_left->seconds > 0) {
         table_add_pair(table, "time left", show_duration(progress->step_left, room));
     }
@@ -518,7 +519,7 @@ static void add_moved_users(struct table *table, const rollout_message *rollout)
         table_add(table, "pins");
         table_add_format(table, "about %" PRIu32 " %s lost their pin", rollout->moved_users,
                          rollout->moved_users == 1 ? "user" : "users");
-    } else if (rollout->earlier_users == QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_MOVED) {
+    } else if ((int)rollout->earlier_users == EARLIER_USERS_MOVED) {
         table_add_pair(table, "pins", "the last step has ended those of the old build");
     }
 }

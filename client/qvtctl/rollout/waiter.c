@@ -18,6 +18,8 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/guard/finding.h"
 #include "rules/rollouts/build_key.h"
@@ -92,7 +94,7 @@ static const char *why_no_rollout(const service_message *service, const build_me
     if (service->settling) {
         return "the tracker does not know yet which build is current";
     }
-    if (build->standing == STANDING(PROVEN)) {
+    if ((int)build->standing == STANDING_PROVEN) {
         return "the build is proven, and becomes current when the current one is gone";
     }
     if (build->silos > 0) {
@@ -111,8 +113,8 @@ static void read_builds(const struct rollout_waiter *waiter, const service_messa
         const build_message *build = service->builds[i];
         if (is_awaited_build(waiter, build)) {
             is_target |= service_has_target(service, build);
-            has_rival |= build->standing != STANDING(PROVEN) && build->silos > 0;
-            out->is_rejected |= build->standing == STANDING(REJECTED);
+            has_rival |= (int)build->standing != STANDING_PROVEN && build->silos > 0;
+            out->is_rejected |= (int)build->standing == STANDING_REJECTED;
             why_not_begun = why_no_rollout(service, build);
         } else if (is_id_prefix(waiter->request->version, build)) {
             out->why_not_begun =
@@ -160,7 +162,7 @@ static qvt_status poll_versions(struct rollout_waiter *waiter, struct rollout_ob
     }
 
     for (size_t i = 0; i < list->n_versions; i++) {
-        if (list->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT) {
+        if ((int)list->versions[i]->state == VERSION_STATE_CURRENT) {
             out->is_current = is_awaited(waiter, list->versions[i]->version);
             has_current = true;
         }
@@ -222,7 +224,7 @@ static bool is_result(const struct rollout_waiter *waiter, const struct rollout_
                       const rollout_message *rollout)
 {
     if (observed->is_current) {
-        return rollout->state == STATE(COMPLETED);
+        return (int)rollout->state == ROLLOUT_STATE_COMPLETED;
     }
     return observed->is_rejected || rollout->number != waiter->ended_before;
 }
@@ -249,7 +251,7 @@ qvt_status rollout_waiter_poll(struct rollout_waiter *waiter, struct rollout_obs
         if (!waiter->has_polled) {
             waiter->ended_before = rollout->number;
         }
-        out->is_rejected |= rollout->state == STATE(ROLLED_BACK) && !rollout->undone;
+        out->is_rejected |= (int)rollout->state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone;
         if (!is_result(waiter, out, rollout)) {
             out->answer = NULL;
         }
@@ -307,13 +309,13 @@ enum rollout_result rollout_judge(const struct rollout_observation *observed)
     }
 
     const rollout_message *rollout = observed->answer->rollout;
-    if (rollout->state == STATE(FROZEN)) {
+    if ((int)rollout->state == ROLLOUT_STATE_FROZEN) {
         return RESULT_FROZEN;
     }
     if (rollout_is_open(rollout)) {
         return RESULT_PENDING;
     }
-    return rollout->state == STATE(ROLLED_BACK) ? RESULT_ROLLED_BACK : RESULT_REPLACED;
+    return (int)rollout->state == ROLLOUT_STATE_ROLLED_BACK ? RESULT_ROLLED_BACK : RESULT_REPLACED;
 }
 
 static const char *describe_failure(const struct rollout_observation *observed)
@@ -323,16 +325,16 @@ static const char *describe_failure(const struct rollout_observation *observed)
         return observed->is_rejected ? "does not begin, because the build was rejected" : "has not begun in time";
     }
 
-    if (rollout->state == STATE(FROZEN)) {
+    if ((int)rollout->state == ROLLOUT_STATE_FROZEN) {
         return "is frozen";
     }
     if (rollout_is_open(rollout)) {
         return "has not ended in time, and stays open";
     }
-    if (rollout->state == STATE(COMPLETED)) {
+    if ((int)rollout->state == ROLLOUT_STATE_COMPLETED) {
         return "has completed, but its target is not current any more";
     }
-    if (rollout->state == STATE(REPLACED)) {
+    if ((int)rollout->state == ROLLOUT_STATE_REPLACED) {
         return "was replaced";
     }
     return rollout->undone ? "was undone, because its silos were gone" : "was rolled back";
@@ -345,7 +347,7 @@ static const char *describe_cause(const struct rollout_observation *observed)
     }
 
     const rollout_message *rollout = observed->answer->rollout;
-    if (rollout->state != STATE(FROZEN) && rollout->state != STATE(ROLLED_BACK)) {
+    if ((int)rollout->state != ROLLOUT_STATE_FROZEN && (int)rollout->state != ROLLOUT_STATE_ROLLED_BACK) {
         return "";
     }
 

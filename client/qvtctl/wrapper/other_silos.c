@@ -5,6 +5,8 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/silo_build.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
 
 enum { SILOS_MAX = 1000 };
 
@@ -50,7 +52,7 @@ static void record_builds(struct other_silos *others, const Quark__Version__V1__
 {
     for (size_t i = 0; i < service->n_builds && i < LINEUP_BUILDS_MAX; i++) {
         const Quark__Version__V1__Build *build = service->builds[i];
-        if (build->slots > 0 || build->standing == QUARK__VERSION__V1__STANDING__STANDING_PROVEN) {
+        if (build->slots > 0 || (int)build->standing == STANDING_PROVEN) {
             others->builds[others->build_count++] = build->key;
         }
     }
@@ -77,9 +79,8 @@ static enum others_health judge_silos(const struct other_silos *others,
 {
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__SiloInfo *silo = answer->silos[i];
-        const bool is_healthy = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE &&
-                                !silo->unhealthy && !silo->suspect &&
-                                silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
+        const bool is_healthy = (int)silo->status == SILO_STATUS_ACTIVE && !silo->unhealthy && !silo->suspect &&
+                                (int)silo->scheduling == SCHEDULING_SCHEDULABLE;
         if (is_healthy && strcmp(silo->silo_id, own->silo_id) != 0 && may_take_callers(others, silo, own)) {
             return OTHERS_HEALTHY;
         }

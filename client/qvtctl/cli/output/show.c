@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/policy.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room)
 {
@@ -117,7 +118,7 @@ void show_callers(struct table *table, Quark__Version__V1__Caller *const *caller
 
     for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
         const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
-        bool is_served = callers[i]->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
+        bool is_served = (int)callers[i]->unserved == EMPTY_REASON_UNSPECIFIED;
         int added = snprintf(
             text + len, sizeof text - len, "%s%s (%" PRIu64 "%s%s)", i > 0 ? ", " : "", UTF8_SHORT_TEXT(name),
             callers[i]->finds, is_served ? "" : ", gets no silo: ",

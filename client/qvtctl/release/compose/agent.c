@@ -7,8 +7,9 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
 #include "client/qvtctl/release/drains.h"
-
-#define ACTION(name) QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_##name
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
 enum {
     ASK_EVERY_MS = 5000,           /* each question starts two programs, which is too costly for every poll */
@@ -152,12 +153,12 @@ static const char *find_only_build(const struct containers *all)
     return NULL;
 }
 
-static enum outcome control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
+static enum outcome control_build(struct release *release, const char *build, enum proto_build_action action)
 {
     Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->session, &rpc_control_build);
     request->service = release->service;
     request->build = request_copy_text(release->memory, build);
-    request->action = action;
+    request->action = (Quark__Version__V1__BuildAction)action;
     return release_write(release, &rpc_control_build, &request->base);
 }
 
@@ -169,13 +170,13 @@ static enum outcome adopt_only_build(struct compose *self, const char *name)
     bool has_skipped = false;
     for (const int64_t end_ms = session_now_ms() + SETTLE_TIMEOUT_MS; session_now_ms() < end_ms;) {
         const struct build_state build = release_find_build(release, name);
-        if (build.record != NULL && build.record->standing != STANDING(UNTRIED)) {
+        if (build.record != NULL && (int)build.record->standing != STANDING_UNTRIED) {
             return OUTCOME_OK;
         }
 
         if (!has_skipped && build.eligible > 0) {
             release_print(release, "build %s serves alone, so it becomes current without steps", name);
-            if (control_build(release, name, ACTION(SKIP)) != OUTCOME_OK) {
+            if (control_build(release, name, BUILD_ACTION_SKIP) != OUTCOME_OK) {
                 break;
             }
             has_skipped = !release->waiter.is_unreachable;
@@ -211,7 +212,7 @@ enum outcome agent_settle(struct compose *self)
     const struct build_state build = release_find_build(release, only_build);
     if (release->observed.is_current && build.is_target && build.eligible == 0) {
         release_print(release, "rejecting build %s, which has replaced the current one and does not serve", only_build);
-        OUTCOME_TRY(control_build(release, only_build, ACTION(REJECT)));
+        OUTCOME_TRY(control_build(release, only_build, BUILD_ACTION_REJECT));
         return release_poll(release);
     }
     return adopt_only_build(self, only_build);
@@ -226,8 +227,7 @@ enum outcome agent_drain_marked(struct compose *self, const struct containers *a
         bool is_empty = true;
         for (size_t i = 0; i < all->count; i++) {
             const silo_message *silo = find_silo(release, &all->items[i]);
-            if (all->items[i].is_marked && silo != NULL &&
-                silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING) {
+            if (all->items[i].is_marked && silo != NULL && (int)silo->status != SILO_STATUS_JOINING) {
                 OUTCOME_TRY(drains_advance_surplus(release, silo, &is_empty));
             }
         }

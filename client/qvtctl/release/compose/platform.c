@@ -10,6 +10,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/release/compose/compose.h"
+#include "quark/version/v1/upgrade.fields.h"
 
 enum { WRAPPER_GRACE_MS = 30000 };
 
@@ -68,7 +69,7 @@ static enum outcome settle_service(struct release *release)
     }
 
     const build_message *record = release_find_build(release, self->build).record;
-    self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
+    self->is_untried = record == NULL || (int)record->standing == STANDING_UNTRIED;
     return OUTCOME_OK;
 }
 

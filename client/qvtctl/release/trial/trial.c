@@ -21,14 +21,14 @@
 #include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/trial/current.h"
 #include "client/qvtctl/release/trial/user_test.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/rollouts/rollout_settings.h"
 
 enum {
     TOKEN_BYTES = 16,
     WHY_MAX = 1024 /* the tracker refuses a longer reason */
 };
-
-#define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
 /* The reason of the approval begins with these two texts. A later run finds it in the audit log. */
 #define HAS_PASSED "the build has passed "
@@ -68,12 +68,12 @@ static bool awaits_testers(const rollout_message *rollout)
     return begins_at_zero(rollout->steps, rollout->n_steps) && rollout->step == 0 && !is_approved;
 }
 
-static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
+static control_request *new_control_request(struct release *release, enum proto_rollout_action action)
 {
     control_request *request = ask_new_request(release->session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
-    request->action = action;
+    request->action = (Quark__Version__V1__RolloutAction)action;
     return request;
 }
 
@@ -129,7 +129,7 @@ static bool is_trial_ahead(const struct release *release)
     }
 
     const build_message *own = release_find_build(release, release->build).record;
-    return (own == NULL || own->standing != STANDING(PROVEN)) && !is_skip_ordered(release);
+    return (own == NULL || (int)own->standing != STANDING_PROVEN) && !is_skip_ordered(release);
 }
 
 /* A platform without `start` has deployed the build before the command runs. */
@@ -200,7 +200,7 @@ static enum outcome check_curl(struct release *release)
 static enum outcome check_role(struct release *release)
 {
     struct session *session = release->session;
-    control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
+    control_request *request = new_control_request(release, ROLLOUT_ACTION_PREVIEW_ADVANCE);
     (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
         return OUTCOME_OK;
@@ -359,7 +359,8 @@ static enum outcome send_verdict(struct release *release, const rollout_message 
     const struct trial_verdict *verdict = &release->trial->verdict;
     const bool has_passed = verdict->result == TRIAL_PASSED;
 
-    control_request *request = new_control_request(release, has_passed ? ACTION(APPROVE) : ACTION(ROLL_BACK));
+    control_request *request =
+        new_control_request(release, has_passed ? ROLLOUT_ACTION_APPROVE : ROLLOUT_ACTION_ROLL_BACK);
     request->if_match = rollout->etag;
     request->why = command_alloc(&session->memory, WHY_MAX);
     if (has_passed) {
@@ -415,10 +416,11 @@ void trial_warn_if_overruled(struct release *release)
  * crashed them, the tries go on, so that the build is rejected. */
 static bool can_try_build(const struct release *release)
 {
-    if (release_rollout_waits_for(release, WAIT(SILOS))) {
+    if (release_rollout_waits_for(release, ROLLOUT_WAIT_SILOS)) {
         return release->trial->verdict.result == TRIAL_FAILED;
     }
-    return release_rollout_waits_for(release, WAIT(TIME)) || release_rollout_waits_for(release, WAIT(APPROVAL));
+    return release_rollout_waits_for(release, ROLLOUT_WAIT_TIME) ||
+           release_rollout_waits_for(release, ROLLOUT_WAIT_APPROVAL);
 }
 
 enum outcome trial_advance(struct release *release)
@@ -495,7 +497,7 @@ void trial_hint_at_flags(struct release *release)
 {
     const rollout_message *rollout = find_open_rollout(release);
     if (release->trial != NULL || release->has_hinted_at_trial || rollout == NULL || !awaits_testers(rollout) ||
-        !release_rollout_waits_for(release, WAIT(APPROVAL))) {
+        !release_rollout_waits_for(release, ROLLOUT_WAIT_APPROVAL)) {
         return;
     }
 
