@@ -162,7 +162,7 @@ static const char *find_v4_fault(const char *text)
         return "has the length of a network: leave out the / and what follows";
     }
     if (text[len] == '\0' && has_large_part(text)) {
-        return "is no IPv4 address: its numbers are at most 255";
+        return "is not a valid IPv4 address: its numbers are at most 255";
     }
     return NULL;
 }

@@ -243,7 +243,7 @@ qvt_status validate_version(const char *text, const char *field, qvt_error *erro
     if (semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK) {
         return QVT_OK;
     }
-    return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
+    return qvt_error_field(error, field, "\"%s\" is not a valid version: %s", UTF8_SHORT_TEXT(text), why);
 }
 
 static qvt_status refuse_version(const char *actor_type, qvt_slice text, const char *why, const char *field,
@@ -255,7 +255,7 @@ static qvt_status refuse_version(const char *actor_type, qvt_slice text, const c
     if (text.len == 0) {
         return qvt_error_field(error, path, "missing: every actor type needs a version");
     }
-    return qvt_error_field(error, path, "\"%s\" is no version: %s", UTF8_SHORT(text), why);
+    return qvt_error_field(error, path, "\"%s\" is not a valid version: %s", UTF8_SHORT(text), why);
 }
 
 qvt_status validate_type_version(const char *actor_type, qvt_slice version, const char *field, qvt_error *error)

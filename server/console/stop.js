@@ -22,10 +22,10 @@ const VERDICTS = { degraded: 'With a risk.', blocked: 'No.' };
  * @param {string} result @param {Message<'StopCheckRow'>[]} rows @param {string[]} warnings
  */
 function meaningOf(result, rows, warnings) {
-  const questions = rows.filter(row => !row.why && words(row.result) === result);
+  const queries = rows.filter(row => !row.why && words(row.result) === result);
   const reasons = rows.length === 0 ? warnings : rows.flatMap(row => (row.why ? [row.why] : []));
-  const meaning = MEANINGS[result === 'degraded' && questions.some(row => !row.silosLeft) ? 'degraded to none' : result];
-  return [result === 'safe' || questions.length > 0 ? meaning : VERDICTS[result], ...reasons.map(sentence)].join(' ');
+  const meaning = MEANINGS[result === 'degraded' && queries.some(row => !row.silosLeft) ? 'degraded to none' : result];
+  return [result === 'safe' || queries.length > 0 ? meaning : VERDICTS[result], ...reasons.map(sentence)].join(' ');
 }
 
 /** @param {string[]} siloIds */

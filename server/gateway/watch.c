@@ -261,7 +261,8 @@ static qvt_status read_resume_point(const struct request *request, const Quark__
     if (last_event_id != NULL && last_event_id[0] != '\0') {
         if (position_parse(out, qvt_slice_text(last_event_id)) != QVT_OK) {
             return qvt_error_field(error, "Last-Event-ID",
-                                   "Last-Event-ID \"%s\" is no position such as 12.0123456789abcdef", last_event_id);
+                                   "Last-Event-ID \"%s\" is not a valid position, such as 12.0123456789abcdef",
+                                   last_event_id);
         }
     } else if (after != NULL) {
         QVT_TRY(answer_settle_position(watch->resume_after, "resume_after.text", error));

@@ -89,7 +89,7 @@ def check_names(root: Path, path: str, line: str, number: int) -> Iterator[str]:
             yield f"{path}:{number}: {match.group()} {fault}"
     for match in NAMED_SECTION.finditer(line):
         name = match.group(1) or match.group(2)
-        yield f"{path}:{number}: {name} is no document of the repository: state the rule, or name a page"
+        yield f"{path}:{number}: {name} is not a document of the repository: state the rule, or name a page"
 
 
 def check_sources(path: str, text: str, files: list[str]) -> Iterator[str]:

@@ -67,7 +67,7 @@ static void on_start(struct job *job)
     if (query->client->is_leaving) {
         fail(query, QVT_CANCELLED, "the client is being freed");
     } else if (!update_timeout(query)) {
-        fail(query, QVT_DEADLINE_EXCEEDED, "the time was over before the question could be sent");
+        fail(query, QVT_DEADLINE_EXCEEDED, "timed out before the request could be sent");
     } else {
         send_round(query);
     }

@@ -18,7 +18,7 @@ static void on_alarm(uv_timer_t *timer)
     struct write_queue *queue = timer->data;
     struct list *next;
     qvt_error error;
-    qvt_error_set(&error, QVT_DEADLINE_EXCEEDED, NULL, "the time was over while an earlier write was under way");
+    qvt_error_set(&error, QVT_DEADLINE_EXCEEDED, NULL, "timed out while an earlier write was under way");
 
     queue->alarm_us = 0;
     for (struct list *node = queue->waiting.next; node != &queue->waiting; node = next) {
@@ -67,7 +67,7 @@ uint32_t write_time_left(const struct write *write, qvt_error *error)
 
     int64_t left_us = write->deadline_us - monotonic_us();
     if (left_us <= 0) {
-        qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL, "the time was over before the write could be sent");
+        qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL, "timed out before the write could be sent");
         return 0;
     }
     return (uint32_t)((left_us + 999) / 1000);

@@ -225,7 +225,7 @@ static enum exit_code apply_list(struct feed *feed, const struct json_value *lis
         return handle_failed_list(feed, http->fault);
     }
     if (list == NULL || list->kind != JSON_ARRAY) {
-        return handle_failed_list(feed, "got an answer that is no JSON array");
+        return handle_failed_list(feed, "got an answer that is not a JSON array");
     }
 
     if (feed->is_docker_unreachable) {

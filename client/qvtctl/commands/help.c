@@ -22,12 +22,11 @@ static void print_tail(void)
 {
     puts("\nFlags of every command:");
     flags_help(command_shared_flags, stdout);
-    puts(
-        "\nExit codes: 0 done, 1 refused or failed, 2 wrong usage, 3 not found, 4 tracker out of reach or late,\n"
-        "            10 callers would keep too few silos, 11 callers would keep no silo (silo can-stop, silo drain "
-        "--wait),\n"
-        "            20 the rollout is frozen, 21 it was rolled back or replaced, 22 the time is over (rollout wait),\n"
-        "            23 a later release has replaced this one (release)");
+    puts("\nExit codes: 0 done, 1 refused or failed, 2 wrong usage, 3 not found, 4 tracker out of reach or late,\n"
+         "            10 callers would keep too few silos, 11 callers would keep no silo (silo can-stop, silo drain "
+         "--wait),\n"
+         "            20 the rollout is frozen, 21 it was rolled back or replaced, 22 timed out (rollout wait),\n"
+         "            23 a later release has replaced this one (release)");
 }
 
 void help_all(void)

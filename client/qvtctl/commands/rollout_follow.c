@@ -282,7 +282,7 @@ static void show_wait_result(const struct rollout_waiter *waiter, const struct r
 {
     const get_request *request = waiter->request;
     if (result == RESULT_MISNAMED) {
-        report_notice("'%s' is no version: %s; and %s is an actor type, not a service",
+        report_notice("'%s' is not a valid version: %s; and %s is an actor type, not a service",
                       UTF8_SHORT_TEXT(request->version), waiter->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
         return;
     }

@@ -91,7 +91,7 @@ static enum exit_code write_file(struct arena *memory, const char *path, const v
     char *known = realpath(path, NULL);
     if (known != NULL && stat(known, &found) == 0 && !S_ISREG(found.st_mode)) {
         free(known);
-        return report(EXIT_USAGE, "%s is no file; - writes to stdout", path);
+        return report(EXIT_USAGE, "%s is not a regular file; - writes to stdout", path);
     }
 
     const char *target = known != NULL ? known : path;

@@ -269,7 +269,7 @@ const struct command command_silo_can_stop = {
     .takes_more = true,
     .summary = "Say whether silos may stop, and who would miss them",
     .details =
-        "Asks every question of the last 10 minutes again, as if these silos were dead. Each row is a question: "
+        "Asks every query of the last 10 minutes again, as if these silos were dead. Each row is a query: "
         "SILOS\nanswered it, and LEFT would remain.\n"
         "  SAFE      exit code 0   everybody keeps enough silos\n"
         "  DEGRADED  exit code 10  some callers keep fewer than the policy's min_ready, or nobody was seen to ask "

@@ -468,7 +468,7 @@ enum exit_code rollout_waiter_report_failed_call(const struct rollout_waiter *wa
 {
     const qvt_error *error = &waiter->session->error;
     if (session_is_unreachable(error->status) && waiter->has_polled) {
-        return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
+        return report(EXIT_TIME_OVER, "timed out, and the tracker does not answer: %s", error->message);
     }
     return report_error(error);
 }

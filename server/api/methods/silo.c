@@ -118,7 +118,7 @@ static qvt_status read_statuses(struct silo_filter *filter, qvt_error *error)
     for (size_t i = 0; i < request->n_statuses; i++) {
         int status = (int)request->statuses[i];
         if (status < SILO_STATUS_JOINING || status > SILO_STATUS_DEAD) {
-            return qvt_error_field(error, "statuses", "statuses[%zu] is %d, which is no status", i, status);
+            return qvt_error_field(error, "statuses", "statuses[%zu] is %d, which is not a valid status", i, status);
         }
         filter->statuses |= 1u << status;
     }

@@ -128,7 +128,7 @@ static qvt_status get_traffic(struct read *read, const void *message, qvt_error 
         QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     }
     if (period < TRAFFIC_PERIOD_UNSPECIFIED || period > TRAFFIC_PERIOD_STOP) {
-        return qvt_error_field(error, "period", "%d is no period", period);
+        return qvt_error_field(error, "period", "%d is not a valid period", period);
     }
 
     if (request->rollout != 0) {

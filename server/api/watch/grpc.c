@@ -57,7 +57,7 @@ static qvt_status check_count(const Quark__Version__V1__DemandCount *finds, qvt_
     }
 
     if (finds->range[0] != '\0' && range_parse(&range, qvt_slice_text(finds->range), &why) != QVT_OK) {
-        return qvt_error_field(error, "counts", "\"%s\" is no range: %s", UTF8_SHORT_TEXT(finds->range), why);
+        return qvt_error_field(error, "counts", "\"%s\" is not a valid range: %s", UTF8_SHORT_TEXT(finds->range), why);
     }
     if ((int)finds->mode < COMPATIBILITY_MODE_UNSPECIFIED || (int)finds->mode > PLACEMENT_MODE_LAST) {
         return qvt_error_field(error, "counts", "mode %d: a mode is " PLACEMENT_MODE_NAMES, (int)finds->mode);

@@ -154,7 +154,7 @@ qvt_status lock_file_open(struct lock_file *file, const char *path, const uint8_
         return refuse(path, strerror(errno), error);
     }
     if (!S_ISREG(status.st_mode)) {
-        return refuse(path, "it is no regular file", error);
+        return refuse(path, "it is not a regular file", error);
     }
 
     return finish_attempt(file, file_lock_take(file->fd), path, instance_id, error);

@@ -237,7 +237,7 @@ enum outcome agent_drain_marked(struct compose *self, const struct containers *a
         }
         if (rollout_waiter_is_time_over(&release->waiter)) {
             return failure_add(release->failure, OUTCOME_TIMED_OUT,
-                               "the time is over, and %s still has more containers than its scale", self->service->key);
+                               "timed out, and %s still has more containers than its scale", self->service->key);
         }
 
         rollout_waiter_sleep();

@@ -21,7 +21,7 @@ void ask_find(const struct mirror *mirror, const char *actor_type, const char *v
     static struct mirror_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
     static enum proto_drop_reason drops[HOSTS_MAX];
-    struct placement_query question = {.mode = COMPATIBILITY_MODE_STRICT};
+    struct placement_query query = {.mode = COMPATIBILITY_MODE_STRICT};
     struct semver wanted;
     const char *why;
     uint32_t chosen = 0;
@@ -31,10 +31,10 @@ void ask_find(const struct mirror *mirror, const char *actor_type, const char *v
     EXPECT_COMPARE_FATAL(count, <=, HOSTS_MAX);
     if (version[0] != 0) {
         EXPECT_EQUAL_FATAL(semver_parse(&wanted, qvt_slice_text(version), &why), QVT_OK);
-        question.version = &wanted;
+        query.version = &wanted;
     }
     mirror_candidates(mirror, type, candidates, hosts);
-    placement_answer(&question, candidates, count, order, drops, &chosen, &empty);
+    placement_answer(&query, candidates, count, order, drops, &chosen, &empty);
     out[0] = 0;
     for (uint32_t i = 0; i < chosen; i++) {
         append_id(out, cap, hosts[order[i]].silo->id);
