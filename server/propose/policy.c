@@ -21,7 +21,6 @@
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 
-#define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 #define BASIS_POINTS_MAX 10000u
 
 typedef Quark__Version__V1__SetPolicyRequest set_request;
@@ -66,7 +65,7 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
     }
 
     int other_contents = (int)policy->other_contents;
-    if (other_contents < OTHER_CONTENTS(UNSPECIFIED) || other_contents > OTHER_CONTENTS(REFUSE)) {
+    if (other_contents < OTHER_CONTENTS_UNSPECIFIED || other_contents > OTHER_CONTENTS_REFUSE) {
         return qvt_error_field(error, "policy.other_contents", "must be WARN, CORDON or REFUSE, got %d",
                                other_contents);
     }

@@ -70,8 +70,6 @@ void silo_end_displacement(const struct mirror_silo *silo, struct silo_patch *pa
 
 /* ---- a version with other contents ---- */
 
-#define ACTION(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
-
 static int read_action(const struct batch *batch, qvt_slice actor_type)
 {
     struct image *image = batch_image(batch, RECORD_KIND_POLICY, actor_type);
@@ -81,7 +79,7 @@ static int read_action(const struct batch *batch, qvt_slice actor_type)
 static int action_for(const struct batch *batch, qvt_slice actor_type)
 {
     int own = read_action(batch, actor_type);
-    if (own != ACTION(UNSPECIFIED)) {
+    if (own != OTHER_CONTENTS_UNSPECIFIED) {
         return own;
     }
     return read_action(batch, qvt_slice_make(NULL, 0));
@@ -141,14 +139,14 @@ static int find_strictest_action(const struct batch *batch, const struct mirror_
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
-    int worst = ACTION(UNSPECIFIED);
-    while (worst != ACTION(REFUSE) && silo_view_next_version(&versions, &version)) {
+    int worst = OTHER_CONTENTS_UNSPECIFIED;
+    while (worst != OTHER_CONTENTS_REFUSE && silo_view_next_version(&versions, &version)) {
         if (!version.has_fingerprint) {
             continue;
         }
         struct semver semver;
         int action = action_for(batch, version.actor_type);
-        if (action <= ACTION(WARN) || action <= worst || !semver_read(&semver, version.text)) {
+        if (action <= OTHER_CONTENTS_WARN || action <= worst || !semver_read(&semver, version.text)) {
             continue;
         }
 
@@ -186,7 +184,7 @@ qvt_status contents_check(struct draft *draft, const struct mirror_silo *silo, c
 
     struct mirror_other_contents other;
     int action = find_strictest_action(batch, &now, &other);
-    if (action == ACTION(UNSPECIFIED)) {
+    if (action == OTHER_CONTENTS_UNSPECIFIED) {
         return QVT_OK;
     }
 
@@ -194,7 +192,7 @@ qvt_status contents_check(struct draft *draft, const struct mirror_silo *silo, c
                       "version %.*s of actor type \"%s\" has another contract fingerprint than on silo \"%.*s\"",
                       (int)other.version.len, (const char *)other.version.data, UTF8_SHORT(other.actor_type),
                       (int)other.silo_id.len, (const char *)other.silo_id.data);
-    if (action == ACTION(REFUSE)) {
+    if (action == OTHER_CONTENTS_REFUSE) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "OTHER_CONTENTS", "%s", why);
     }
 
