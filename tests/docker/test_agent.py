@@ -10,7 +10,9 @@ import unittest
 import urllib.request
 from contextlib import contextmanager
 
-from project import TAG, UserProject, docker, inspect, until
+from imports import harness
+import side_by_side
+from project import TAG, UserProject, docker, inspect
 
 SHOP = """
 import http.server, os, signal, socket
@@ -64,7 +66,7 @@ class AgentCase(unittest.TestCase):
 
     def wait(self, condition, what):
         try:
-            return until(condition, what, 60)
+            return harness.until(condition, 60, what)
         except AssertionError:
             print(self.compose("logs --tail 30 qvt-agent qvt-proxy"), self.qvtctl("silo list"), sep="\n")
             raise
@@ -292,6 +294,6 @@ class Absence(AgentCase):
 if __name__ == "__main__":
     if len(sys.argv) > 1:
         unittest.main()
-    runs = [subprocess.Popen([sys.executable, "-B", __file__, case.__name__]) for case in AgentCase.__subclasses__()]
+    runs = [subprocess.Popen([sys.executable, "-B", __file__, name]) for name in side_by_side.classes_in(__name__)]
     codes = [each.wait() for each in runs]
     sys.exit(any(codes))

@@ -9,6 +9,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from imports import harness
+
 ROOT = Path(os.environ["QVT_SOURCE_DIR"])
 
 SILO = """#include <stdio.h>
@@ -191,4 +193,4 @@ class Slow(Projects):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    harness.main()

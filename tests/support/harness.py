@@ -26,6 +26,8 @@ import weakref
 from collections import namedtuple
 from pathlib import Path
 
+import selection
+
 ROOT = Path(os.environ.get("QVT_SOURCE_DIR", Path(__file__).resolve().parents[2]))
 BIN_DIR = Path(os.environ.get("QVT_BIN_DIR", ROOT / "build/release/bin"))
 QVTCTL = BIN_DIR.absolute() / "qvtctl"
@@ -448,7 +450,7 @@ class TestCase(unittest.TestCase):
 
 def main():
     try:
-        unittest.main(verbosity=2)
+        selection.main()
     finally:
         for folder in _folders:
             shutil.rmtree(folder, ignore_errors=True)

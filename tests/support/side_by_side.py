@@ -18,6 +18,12 @@ def names_in(suite):
         yield from names_in(test) if isinstance(test, unittest.TestSuite) else [test.id()]
 
 
+def classes_in(module_name):
+    """The names of all classes of the module that have tests."""
+    suite = unittest.TestLoader().loadTestsFromName(module_name)
+    return sorted({name.split(".")[-2] for name in names_in(suite)})
+
+
 def run_one(folder, name):
     began = time.monotonic()
     module = name.partition(".")[0]

@@ -6,7 +6,9 @@ set(prove ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/prove.py")
 
 qvt_script_test(integration_failures_proxy COMMAND ${prove} "(Http2.test_hang|Grpc.test_hang|Http2.test_missing_method)$"
     LABELS integration slow)
-qvt_script_test(integration_failures_proxy_all COMMAND ${prove} row_proxy LABELS integration soak TIMEOUT 2400)
+# This takes all rows that have no run of their own. client/dotnet/run.sh runs the row of Orleans.
+qvt_script_test(integration_failures_proxy_all COMMAND ${prove} "^(?!row_(libqvt|orleans))"
+    LABELS integration soak TIMEOUT 2400)
 
 foreach(program IN ITEMS picker silo)
     qvt_program(failures_${program} SOURCES libqvt_${program}.c LINK qvt_shared)

@@ -216,5 +216,5 @@ class Measured(Restart):
 
 
 if __name__ == "__main__":
-    sys.argv[1:] = ["Measured" if ROUNDS else "Planned"]
+    sys.argv[1:] = ["Measured"] if ROUNDS else ["--except", "Measured"]
     harness.main()
