@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+"""Checks that CI or the soak runs each Python test, and that they would run a new class in any test file.
+
+usage: left_out.py BUILD_DIR    CMake must have configured that folder with all tests
+"""
+
+import ast
+import re
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+
+from python_tests import Module, has_tests, read_modules
+from sources import all_files
+
+# tests/support/side_by_side.py finds these files and imports them.
+DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py")
+# docker/run.sh finds these files and runs them.
+IN_DOCKER = ("docker/test_*.py", "docker/kubernetes*_test.py")
+# These files print figures, and a person runs them.
+MEASUREMENTS = ("measure_*.py",)
+# An argument with which unittest runs only some tests.
+CHOICE = re.compile(r"[A-Z]\w*(\.test\w*)?|-k|--except")
+
+
+def matches(module: Module, patterns: tuple[str, ...]) -> bool:
+    return any(module.path.match(pattern) for pattern in patterns)
+
+
+def read_runs(root: Path, build: Path) -> dict[Path, list[list[str]]]:
+    """Returns the runs of each Python file in ctest. A run is the list of its arguments that choose tests."""
+    runs = defaultdict(list)
+    for listing in build.rglob("CTestTestfile.cmake"):
+        for file, arguments in re.findall(r'^ *add_test\(.*?"([^"]+\.py)"(.*)', listing.read_text(encoding="utf-8"), re.M):
+            words = re.findall(r'"([^"]*)"', arguments)
+            runs[(root / file).resolve()].append([word for word in words if CHOICE.fullmatch(word)])
+    return runs
+
+
+def read_scripts(root: Path) -> str:
+    """Returns the commands of all shell scripts, one on each line."""
+    paths = [root / path for path in all_files(root) if path in ("dev", ".ci/run") or path.endswith(".sh")]
+    text = "\n".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
+    return re.sub(r"(?m)^ *#.*|\\\n", "", text)
+
+
+def check_runs(module: Module, runs: list[list[str]]) -> Iterator[str]:
+    runs_whole_file = [] in runs
+    if runs_whole_file:
+        return
+
+    unfiltered = [run for run in runs if "-k" not in run]
+    excepted = {name for run in unfiltered if run[0] == "--except" for name in run[1:]}
+    named = {name for run in unfiltered if "--except" not in run for name in run}
+
+    if not excepted:
+        yield f"{module.path}: each run names its tests; let one run take the rest with --except"
+    for name in sorted(excepted - named):
+        yield f"{module.path}: --except leaves out {name}, and no other run names it"
+
+
+def check_scripts(module: Module, scripts: str) -> Iterator[str]:
+    """For a file that ctest does not run."""
+    name = module.path.stem
+    if module.path.match("before/test_*.py"):
+        name = name.removeprefix("test_")  # the scripts list the commits of the releases
+
+    if not matches(module, IN_DOCKER + MEASUREMENTS) and not re.search(rf"\b{name}\b", scripts):
+        yield f"{module.path}: neither ctest nor a script runs this file"
+
+    choices = {"-k", "--except", *(case.name for case in module.classes)}
+    for arguments in re.findall(rf"\b{name}\.py(.*)", scripts):
+        if choices & set(re.findall(r"[\w-]+", arguments)):
+            yield f"{module.path}: a script chooses among its tests; run the whole file"
+
+
+def check_main(module: Module) -> Iterator[str]:
+    block = module.find_main()
+    if block is None:
+        yield f'{module.path}: end the file with `if __name__ == "__main__"`, and run its tests there'
+        return
+
+    text = ast.unparse(block)
+    sets_names = re.search(r"sys\.argv(\[.*\])? \+?= ", text) and "--except" not in text
+    if sets_names or re.search("defaultTest|__subclasses__|TestSuite", text):
+        yield f"{module.path}:{block.lineno}: this block chooses among the classes; run all of them"
+
+
+def find_unused_mixins(modules: list[Module]) -> Iterator[str]:
+    """Some tests run only in subclasses: those of a class without a base, and those outside of test files."""
+    bases = {ast.unparse(base).rpartition(".")[2] for module in modules for case in module.classes for base in case.bases}
+    for module in modules:
+        for case in filter(has_tests, module.classes):
+            runs_itself = case.bases and module.is_test_file()
+            if not runs_itself and case.name not in bases:
+                yield f"{module.path}:{case.lineno}: no class inherits the tests of {case.name}, so they never run"
+
+
+def check(root: Path, build: Path) -> Iterator[str]:
+    modules = read_modules(root)
+    runs_of = read_runs(root, build)
+    scripts = read_scripts(root)
+
+    for module in modules:
+        if not module.is_test_file() or matches(module, DISCOVERED):
+            continue
+
+        yield from check_main(module)
+        if runs := runs_of.get((root / module.path).resolve()):
+            yield from check_runs(module, runs)
+        elif module.path.match("test_*.py") and (root / module.path.parent / "CMakeLists.txt").exists():
+            yield f"{module.path}: add this file to the CMakeLists.txt of its folder"
+        else:
+            yield from check_scripts(module, scripts)
+
+    yield from find_unused_mixins(modules)
+
+
+def main() -> int:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+
+    faults = list(check(Path(__file__).resolve().parents[2], Path(sys.argv[1])))
+    print("\n".join(faults) or "left_out: CI or the soak runs each Python test")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
