@@ -10,7 +10,7 @@
 #include "tests/unit/rpc/call/raw_client.h"
 #include "tests/unit/server/api/fixture.h"
 
-enum { SILOS = 400, FINDS = 600 };
+enum { SILOS = 400, FINDS = 600, PATIENCE_MS = 60000 };
 
 static struct fixture fixture;
 
@@ -357,6 +357,13 @@ static void ask_over_grpc(struct raw_client *client, uint32_t stream)
                             qvt_slice_make(REQUEST, sizeof(REQUEST) - 1));
 }
 
+/* Fails the test if the deadline has passed. */
+static void run_loop_once(uv_loop_t *loop, uint64_t deadline_ms)
+{
+    EXPECT_COMPARE_FATAL(uv_now(loop), <, deadline_ms);
+    uv_run(loop, UV_RUN_NOWAIT);
+}
+
 static void long_finds_are_dropped_when_their_client_disconnects(void)
 {
     enum { FINDS_AT_ONCE = 16 };
@@ -373,19 +380,22 @@ static void long_finds_are_dropped_when_their_client_disconnects(void)
     EXPECT_EQUAL_FATAL(api_serve(fixture.api, server), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(server, "127.0.0.1:0", NULL), QVT_OK);
 
+    uv_loop_t *loop = qvt_rpc_runtime_loop(runtime);
+    uint64_t deadline_ms = uv_now(loop) + PATIENCE_MS;
+
     raw_client_connect(&client, qvt_rpc_server_address(server));
     raw_client_send_preface(&client);
     for (uint32_t i = 0; i < FINDS_AT_ONCE; i++) {
         ask_over_grpc(&client, 2 * i + 1);
     }
     while (fixture.api->slow_read_count < FINDS_AT_ONCE) {
-        uv_run(qvt_rpc_runtime_loop(runtime), UV_RUN_NOWAIT);
+        run_loop_once(loop, deadline_ms);
     }
 
     /* The client disconnects while all of its finds wait. */
     (void)shutdown(client.fd, SHUT_RDWR);
     while (counters.connections_open > 0) {
-        uv_run(qvt_rpc_runtime_loop(runtime), UV_RUN_NOWAIT);
+        run_loop_once(loop, deadline_ms);
         qvt_rpc_server_read_counters(server, &counters);
     }
 
