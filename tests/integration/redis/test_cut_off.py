@@ -78,7 +78,7 @@ class TestCutOff(redis_harness.TestCase):
         self.assertEqual("registered", self.follower("silo", one, two).read_line())
         for caller in callers:
             await_line(caller, "2.0.0 fresh")
-        until(lambda: metric(one, "qvt_watchers") == 1, what="the watch")
+        until(lambda: metric(one, "qvt_watchers") == len(callers), what="the watches of both callers")
         cut(self.proxy)
         self.control(two, "rollback", "Order")
         for caller in callers:
