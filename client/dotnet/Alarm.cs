@@ -1,6 +1,8 @@
 namespace Quark.Version;
 
-/// <summary>Lets one background task sleep until its time is over or somebody wakes it. Both packages compile this file.</summary>
+/// <summary>
+/// Lets one background task sleep until its time is over or somebody wakes it. Both packages compile this file.
+/// </summary>
 internal sealed class Alarm
 {
     private readonly SemaphoreSlim rings = new(0);

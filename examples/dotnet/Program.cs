@@ -2,7 +2,8 @@
 // usage: dotnet run --project examples/dotnet http://localhost:7070 orders-1 11111
 //
 // With QVT_SERVICE and QVT_BUILD, the silo belongs to a service, and each new build gets a rollout.
-// QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
+// QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's
+// token.
 using System.Runtime.InteropServices;
 using Quark.Version.Client;
 using Quark.Version.V1;
@@ -13,16 +14,24 @@ if (args.Length != 3 || !uint.TryParse(args[2], out uint port))
     return 2;
 }
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => signal.Cancel = stop.TrySetResult());
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+    signal.Cancel = stop.TrySetResult()
+);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = stop.TrySetResult());
 
-var silo = new SiloInfo { SiloId = args[1], Address = "127.0.0.1", Port = port };
+var silo = new SiloInfo
+{
+    SiloId = args[1],
+    Address = "127.0.0.1",
+    Port = port,
+};
 silo.ActorTypeVersions["OrderActor"] = new() { Version = "2.1.0" };
 try
 {
     using var client = new TrackerClient(new() { Endpoints = args[0] });
 
-    // A drain ends only when Activity reports no actors. A real silo counts its actors, and saves them from DrainPhase.Unreachable on.
+    // A drain ends only when Activity reports no actors.
+    // A real silo counts its actors, and saves them from DrainPhase.Unreachable on.
     await using var lease = new SiloLease(client, silo) { Activity = () => new() { Actors = 0 } };
 
     // A real silo does this for each call to an actor. The call fails if it throws before End, or if it hangs.
@@ -34,7 +43,13 @@ try
 
     // Find each type that you call once at the start, so that no release stops its version.
     // A caller calls the first silo of the route, and the next one if that refuses or is silent.
-    var pick = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", ActorId = "order-17", Caller = silo.SiloId };
+    var pick = new FindCompatibleSilosRequest
+    {
+        ActorType = "OrderActor",
+        Version = "2.1.0",
+        ActorId = "order-17",
+        Caller = silo.SiloId,
+    };
     foreach (CompatibleSilo found in (await client.PickAsync(pick)).Silos)
     {
         Console.WriteLine($"found {found.SiloId} {found.Version} {found.Address}:{found.Port}");

@@ -56,10 +56,12 @@ public abstract class Risky(Script script) : Grain, IRisky
         }
     }
 
-    public Task<string> Where() => Task.FromResult(((ILocalSiloDetails)ServiceProvider.GetService(typeof(ILocalSiloDetails))!).Name);
+    public Task<string> Where() =>
+        Task.FromResult(((ILocalSiloDetails)ServiceProvider.GetService(typeof(ILocalSiloDetails))!).Name);
 }
 
-public sealed class BookingGrain(Script script, [TransactionalState("bookings")] ITransactionalState<Bookings> bookings) : Risky(script)
+public sealed class BookingGrain(Script script, [TransactionalState("bookings")] ITransactionalState<Bookings> bookings)
+    : Risky(script)
 {
     public override async Task Book()
     {
@@ -77,7 +79,8 @@ public sealed class Forgotten;
 
 public sealed class UnbuiltGrain : Risky
 {
-    public UnbuiltGrain(Script script, Forgotten service) : base(script) => GC.KeepAlive(service);
+    public UnbuiltGrain(Script script, Forgotten service)
+        : base(script) => GC.KeepAlive(service);
 }
 
 [StatelessWorker(1)]

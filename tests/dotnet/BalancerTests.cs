@@ -22,7 +22,8 @@ public sealed class BalancerTests : SiloTest
         TestSilo a = await Start("a");
         TestSilo b = await Start("b", "2.0.0");
         await Operate("rollout start random busy 2.0.0 --steps 10%,100% --step-time 1h");
-        Task CallAll(string prefix = "") => Task.WhenAll(Many.Select(key => a.Get<IGrainFactory>().GetGrain<IBusy>(prefix + key).CallPartner()));
+        Task CallAll(string prefix = "") =>
+            Task.WhenAll(Many.Select(key => a.Get<IGrainFactory>().GetGrain<IBusy>(prefix + key).CallPartner()));
         await CallAll();
 
         int before = attempts;
@@ -55,24 +56,40 @@ public sealed class BalancerTests : SiloTest
         Assert.All(await a.Ask("local", Keys), answer => Assert.Equal(("b", 2), answer));
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => addBalancer?.Invoke(silo.AddOutgoingGrainCallFilter(async call =>
-    {
-        try
-        {
-            await call.Invoke();
-        }
-        finally
-        {
-            Interlocked.Add(ref attempts, call.MethodName is "MigrateRandomActivations" or "AcceptExchangeRequest" ? 1 : 0);
-        }
-    }));
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        addBalancer?.Invoke(
+            silo.AddOutgoingGrainCallFilter(async call =>
+            {
+                try
+                {
+                    await call.Invoke();
+                }
+                finally
+                {
+                    Interlocked.Add(
+                        ref attempts,
+                        call.MethodName is "MigrateRandomActivations" or "AcceptExchangeRequest" ? 1 : 0
+                    );
+                }
+            })
+        );
 
-    private static void AddRebalancer(ISiloBuilder silo) => silo.AddActivationRebalancer()
-        .Configure<DeploymentLoadPublisherOptions>(options => options.DeploymentLoadPublisherRefreshTime = Moment)
-        .Configure<ActivationRebalancerOptions>(options => (options.RebalancerDueTime, options.SessionCyclePeriod) = (Moment, 2 * Moment));
+    private static void AddRebalancer(ISiloBuilder silo) =>
+        silo.AddActivationRebalancer()
+            .Configure<DeploymentLoadPublisherOptions>(options => options.DeploymentLoadPublisherRefreshTime = Moment)
+            .Configure<ActivationRebalancerOptions>(options =>
+                (options.RebalancerDueTime, options.SessionCyclePeriod) = (Moment, 2 * Moment)
+            );
 
-    private static void AddRepartitioner(ISiloBuilder silo) => silo.AddActivationRepartitioner<AnyImbalance>()
-        .Configure<ActivationRepartitionerOptions>(options => (options.MinRoundPeriod, options.MaxRoundPeriod, options.RecoveryPeriod) = (3 * Moment, 6 * Moment, Moment));
+    private static void AddRepartitioner(ISiloBuilder silo) =>
+        silo.AddActivationRepartitioner<AnyImbalance>()
+            .Configure<ActivationRepartitionerOptions>(options =>
+                (options.MinRoundPeriod, options.MaxRoundPeriod, options.RecoveryPeriod) = (
+                    3 * Moment,
+                    6 * Moment,
+                    Moment
+                )
+            );
 
     private sealed class AnyImbalance : IImbalanceToleranceRule
     {

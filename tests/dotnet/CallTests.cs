@@ -27,7 +27,10 @@ public sealed class CallTests : TrackerTest
     [Fact]
     public async Task ACallThatHangsFailsOnce()
     {
-        await using var lease = new SiloLease(Client, Describe("a", leaseSeconds: 6)) { HangTime = TimeSpan.FromMilliseconds(50) };
+        await using var lease = new SiloLease(Client, Describe("a", leaseSeconds: 6))
+        {
+            HangTime = TimeSpan.FromMilliseconds(50),
+        };
         CallCounter counter = await StartCounting(lease);
         RunningCall call = counter.Begin("order-1");
         await TrackerCounts(1, failed: 1);
@@ -112,5 +115,8 @@ public sealed class CallTests : TrackerTest
     }
 
     private Task TrackerCounts(ulong calls, ulong failed) =>
-        Wait.Until(async () => (await RolloutOf("Order")).Progress.Comparisons[0].Current is { } seen && (seen.Calls, seen.Failed) == (calls, failed));
+        Wait.Until(async () =>
+            (await RolloutOf("Order")).Progress.Comparisons[0].Current is { } seen
+            && (seen.Calls, seen.Failed) == (calls, failed)
+        );
 }

@@ -21,9 +21,11 @@ public sealed class ConfigurationTests
     [Fact]
     public void CodeOverridesTheConfiguration()
     {
-        QuarkVersionOptions options = Read("""
+        QuarkVersionOptions options = Read(
+            """
             { "Cluster": "shop", "SiloId": "from-json", "stopGrace": "00:00:02.5", "Labels": { "zone": "z1" }, "RolloutMovesByType": { "cart": "none" } }
-            """);
+            """
+        );
         Assert.Equal(("shop", "from-code", 2.5), (options.Cluster, options.SiloId, options.StopGrace.TotalSeconds));
         Assert.Equal(("z1", RolloutMoves.None), (options.Labels["zone"], options.RolloutMovesByType["cart"]));
     }
@@ -41,10 +43,14 @@ public sealed class ConfigurationTests
     [InlineData("""{ "WebPort": 65536 }""", "WebPort is 65536")]
     [InlineData("""{ "WebPort": 8080 }""", "WebPort needs a service")]
     [InlineData("""{ "Labels": "zone=z1" }""", "QuarkVersions:Labels is a single value")]
-    [InlineData("""{ "RolloutMovesByType": { "cart": "Never" } }""", "QuarkVersions:RolloutMovesByType:cart is \"Never\"; it must be one of Safe")]
+    [InlineData(
+        """{ "RolloutMovesByType": { "cart": "Never" } }""",
+        "QuarkVersions:RolloutMovesByType:cart is \"Never\"; it must be one of Safe"
+    )]
     [InlineData("""{ "Endpoints": "http://_admin.qvt" }""", "no such address in services:qvt:admin")]
     [InlineData("""{ "Endpoints": "https://qvt" }""", "no such address in services:qvt:https")]
-    public void ABadOptionIsNamed(string json, string message) => Assert.Contains(message, Assert.Throws<ArgumentException>(() => Read(json)).Message);
+    public void ABadOptionIsNamed(string json, string message) =>
+        Assert.Contains(message, Assert.Throws<ArgumentException>(() => Read(json)).Message);
 
     [Theory]
     [InlineData("http://qvt", "http://a:1,http://b:2")]
@@ -55,13 +61,21 @@ public sealed class ConfigurationTests
     [InlineData("http://bare", "http://f:6")]
     [InlineData("http://qvt:8", "http://qvt:8")]
     [InlineData("https+http://other", "https://other")]
-    public void AspiresNamesBecomeAddresses(string given, string resolved) => Assert.Equal(resolved, Read($$"""{ "Endpoints": "{{given}}" }""").Endpoints);
+    public void AspiresNamesBecomeAddresses(string given, string resolved) =>
+        Assert.Equal(resolved, Read($$"""{ "Endpoints": "{{given}}" }""").Endpoints);
 
     [Theory]
     [InlineData("9.2.1")]
     [InlineData("11.0.0")]
-    public void OtherReleasesOfOrleansAreRefused(string version) => Assert.Contains($"Orleans.Runtime has the version {version}",
-        Assert.Throws<NotSupportedException>(() => OrleansRelease.Check("Orleans.Runtime", ActorVersion.Parse(version))).Message);
+    public void OtherReleasesOfOrleansAreRefused(string version) =>
+        Assert.Contains(
+            $"Orleans.Runtime has the version {version}",
+            Assert
+                .Throws<NotSupportedException>(() =>
+                    OrleansRelease.Check("Orleans.Runtime", ActorVersion.Parse(version))
+                )
+                .Message
+        );
 
     [Theory]
     [InlineData("10.0.0")]
@@ -74,7 +88,9 @@ public sealed class ConfigurationTests
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.Configure<QuarkVersionOptions>(options => options.SiloId = "from-code");
         builder.UseOrleans(silo => silo.UseQuarkVersions());
-        builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes($$"""{ "QuarkVersions": {{json}}, {{Services}} }""")));
+        builder.Configuration.AddJsonStream(
+            new MemoryStream(Encoding.UTF8.GetBytes($$"""{ "QuarkVersions": {{json}}, {{Services}} }"""))
+        );
         using ServiceProvider services = builder.Services.BuildServiceProvider();
         return services.GetRequiredService<IOptions<QuarkVersionOptions>>().Value;
     }

@@ -14,7 +14,10 @@ public abstract class CountingTest : SiloTest
 
     /// <summary>Lets the silo report until the tracker's counts of its version are complete.</summary>
     protected async Task<(ulong Calls, ulong Failed)> Counts(
-        TestSilo silo, string type, Func<(ulong Calls, ulong Failed), bool> areComplete)
+        TestSilo silo,
+        string type,
+        Func<(ulong Calls, ulong Failed), bool> areComplete
+    )
     {
         (ulong, ulong) counts = default;
         await Wait.Until(async () =>

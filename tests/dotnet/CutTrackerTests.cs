@@ -12,7 +12,9 @@ public sealed class CutTrackerTests : TwoTrackersTest
         // Each has a client of its own, so that none profits from the turn of another. All begin at the same tracker.
         using var door = new Relay(Other.Address);
         door.Cut();
-        using TrackerClient watcher = Connect(door.Address), silo = Connect(door.Address), caller = Connect(door.Address);
+        using TrackerClient watcher = Connect(door.Address),
+            silo = Connect(door.Address),
+            caller = Connect(door.Address);
         await using var watch = new ClusterWatch(watcher);
         await using var lease = new SiloLease(silo, Describe("a"));
         await lease.StartAsync();
@@ -22,7 +24,9 @@ public sealed class CutTrackerTests : TwoTrackersTest
 
         await Cut(Link, Tracker);
         await Other.ControlAsync("silo cordon first");
-        await Wait.Until(() => watch is { IsLive: true } && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned });
+        await Wait.Until(() =>
+            watch is { IsLive: true } && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned }
+        );
         await Wait.Until(async () => await Find(caller) is { Age: null, Silos: [{ SiloId: "a" }] });
 
         // The next regular heartbeat is due after longer than the test waits.
@@ -74,13 +78,26 @@ public sealed class CutTrackerTests : TwoTrackersTest
         using TrackerClient client = Connect(Other.Address);
         var advance = new ControlRolloutRequest { ActorType = "Order", Action = RolloutAction.Advance };
         int tries = 0;
-        var answer = await client.CallAsync((tracker, call) =>
-        {
-            var sent = tracker.ControlRolloutAsync(advance, call);
-            return tries++ > 0 ? sent : new(Lose(sent.ResponseAsync), sent.ResponseHeadersAsync, sent.GetStatus, sent.GetTrailers, sent.Dispose);
-        });
+        var answer = await client.CallAsync(
+            (tracker, call) =>
+            {
+                var sent = tracker.ControlRolloutAsync(advance, call);
+                return tries++ > 0
+                    ? sent
+                    : new(
+                        Lose(sent.ResponseAsync),
+                        sent.ResponseHeadersAsync,
+                        sent.GetStatus,
+                        sent.GetTrailers,
+                        sent.Dispose
+                    );
+            }
+        );
         Assert.Equal((2, 1u), (tries, answer.Rollout.Step));
-        Assert.Equal(2u, (await client.CallAsync((tracker, call) => tracker.ControlRolloutAsync(advance, call))).Rollout.Step);
+        Assert.Equal(
+            2u,
+            (await client.CallAsync((tracker, call) => tracker.ControlRolloutAsync(advance, call))).Rollout.Step
+        );
 
         static async Task<T> Lose<T>(Task<T> response)
         {
@@ -89,5 +106,6 @@ public sealed class CutTrackerTests : TwoTrackersTest
         }
     }
 
-    private TrackerClient Connect(string second) => new(new() { Endpoints = $"{Tracker.Address},{second}", CallTimeout = Wait.Patience });
+    private TrackerClient Connect(string second) =>
+        new(new() { Endpoints = $"{Tracker.Address},{second}", CallTimeout = Wait.Patience });
 }

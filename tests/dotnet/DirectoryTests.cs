@@ -4,7 +4,10 @@ using StackExchange.Redis;
 
 namespace Tests;
 
-/// <summary>Version 1.0.0 uses Orleans' default grain directory. The others use Redis, each major version with a database of its own.</summary>
+/// <summary>
+/// Version 1.0.0 uses Orleans' default grain directory.
+/// The others use Redis, each major version with a database of its own.
+/// </summary>
 public sealed class DirectoryTests : SiloTest
 {
     private readonly int redisPort = Places.FreePort();
@@ -13,7 +16,17 @@ public sealed class DirectoryTests : SiloTest
     [Fact]
     public async Task ASiloNamesTheSilosThatUseAnotherDirectory()
     {
-        using var redis = new Child("redis-server", "--bind", "127.0.0.1", "--port", $"{redisPort}", "--save", "", "--dir", Tracker.Folder);
+        using var redis = new Child(
+            "redis-server",
+            "--bind",
+            "127.0.0.1",
+            "--port",
+            $"{redisPort}",
+            "--save",
+            "",
+            "--dir",
+            Tracker.Folder
+        );
         await redis.SaysAsync("Ready to accept");
         async Task<string> StartWithoutPackage(string version) =>
             $"{(await Start(version, version, options => options.Enabled = false)).Get<ILocalSiloDetails>().SiloAddress}";
@@ -34,8 +47,11 @@ public sealed class DirectoryTests : SiloTest
         silo.Services.AddSingleton<ILoggerProvider>(log);
         if (version != "1.0.0")
         {
-            silo.UseRedisGrainDirectoryAsDefault(options => options.ConfigurationOptions =
-                ConfigurationOptions.Parse($"127.0.0.1:{redisPort},defaultDatabase={version[0]},connectTimeout=60000,syncTimeout=60000"));
+            silo.UseRedisGrainDirectoryAsDefault(options =>
+                options.ConfigurationOptions = ConfigurationOptions.Parse(
+                    $"127.0.0.1:{redisPort},defaultDatabase={version[0]},connectTimeout=60000,syncTimeout=60000"
+                )
+            );
         }
     }
 }

@@ -9,7 +9,9 @@ public sealed class DrainTests : SiloTest
     [Fact]
     public async Task TheColdestGrainsMoveFirstAndTheTrackerSeesTheProgress()
     {
-        TestSilo a = await Start("a", configure: options => (options.MovesAtOnce, options.MoveTimeout) = (1, Wait.Patience));
+        TestSilo a = await Start("a", configure: options =>
+            (options.MovesAtOnce, options.MoveTimeout) = (1, Wait.Patience)
+        );
         await Start("b");
         await a.Ask("local", Keys);
         await a.Grain("worker", "stateless").Ask();
@@ -34,7 +36,13 @@ public sealed class DrainTests : SiloTest
         TestSilo b = await Start("b");
         await a.Ask("local", ["throws", "hangs", "moves"]);
         await b.Ask("local", ["throws"]); // b now has an address that will be out of date
-        a.Script.OnDeactivate = key => key switch { "throws" => throw new IOException(), "hangs" => gate.Task, _ => Task.CompletedTask };
+        a.Script.OnDeactivate = key =>
+            key switch
+            {
+                "throws" => throw new IOException(),
+                "hangs" => gate.Task,
+                _ => Task.CompletedTask,
+            };
         await Qvtctl("silo drain a");
         await Wait.Until(() => (a.Moves("moved"), a.Moves("deactivated"), a.Moves("stuck")) == (1, 1, 1));
         Assert.NotEqual(DrainPhase.Empty, (await DrainOf("a"))?.Phase);
@@ -74,6 +82,9 @@ public sealed class DrainTests : SiloTest
         TestSilo a = await Start("a");
         await a.Ask("plain", Keys);
         await Wait.Until(async () => (await Qvtctl("versions plain")).Contains("orleans"));
-        Assert.Contains("ended with 11", (await Assert.ThrowsAsync<InvalidOperationException>(() => Qvtctl("silo drain a --wait"))).Message);
+        Assert.Contains(
+            "ended with 11",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => Qvtctl("silo drain a --wait"))).Message
+        );
     }
 }

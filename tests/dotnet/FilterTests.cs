@@ -9,7 +9,10 @@ namespace Tests;
 public sealed class PreferringGrain : Probe;
 
 // The requiring filter comes second, so it gets only what the first one has left.
-[PreferredMatchSiloMetadataPlacementFilter(["rack"], order: 1), RequiredMatchSiloMetadataPlacementFilter(["zone"], order: 2)]
+[
+    PreferredMatchSiloMetadataPlacementFilter(["rack"], order: 1),
+    RequiredMatchSiloMetadataPlacementFilter(["zone"], order: 2)
+]
 public sealed class RequiringGrain : Probe;
 
 /// <summary>Each version has a zone of its own.</summary>
@@ -22,7 +25,10 @@ public sealed class FilterTests : SiloTest
         Assert.All(await a.Ask("preferring", Keys), answer => Assert.Equal(("a", 1), answer));
 
         await Operate("rollout start preferring 2.0.0 --steps 50%,100% --step-time 1h");
-        string[] places = [.. Keys.Select(key => RolloutSlots.Takes(1, 5000, RolloutSlots.Slot("preferring", key)) ? "b" : "a")];
+        string[] places =
+        [
+            .. Keys.Select(key => RolloutSlots.Takes(1, 5000, RolloutSlots.Slot("preferring", key)) ? "b" : "a"),
+        ];
         await Wait.Until(() => a.Moves("moved") == places.Count("b".Equals));
         Assert.Equal(places.Select(silo => (silo, 2)), await a.Ask("preferring", Keys));
 
@@ -39,16 +45,29 @@ public sealed class FilterTests : SiloTest
         TestSilo a = await StartZones();
         await Operate("rollout start requiring 2.0.0 --steps 100% --step-time 1h");
         Assert.All(await a.Ask("requiring", Keys), answer => Assert.Equal(("a", 1), answer));
-        await Wait.Until(async () => (await Qvtctl("rollout status requiring")).Contains("silo \"a\" warns: placement filters keep grains of requiring"));
+        await Wait.Until(async () =>
+            (await Qvtctl("rollout status requiring")).Contains(
+                "silo \"a\" warns: placement filters keep grains of requiring"
+            )
+        );
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => silo.UseSiloMetadata(new Dictionary<string, string> { ["zone"] = version });
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo.UseSiloMetadata(new Dictionary<string, string> { ["zone"] = version });
 
     private async Task<TestSilo> StartZones()
     {
         TestSilo[] silos = [await Start("a"), await Start("b", "2.0.0")];
-        await Wait.Until(() => silos.All(asker => silos.All(silo =>
-            asker.Get<ISiloMetadataCache>().GetSiloMetadata(silo.Get<ILocalSiloDetails>().SiloAddress).Metadata.Count > 0)));
+        await Wait.Until(() =>
+            silos.All(asker =>
+                silos.All(silo =>
+                    asker
+                        .Get<ISiloMetadataCache>()
+                        .GetSiloMetadata(silo.Get<ILocalSiloDetails>().SiloAddress)
+                        .Metadata.Count > 0
+                )
+            )
+        );
         await CatchUp(silos[0].Get<TrackerLink>().Watch);
         return silos[0];
     }

@@ -3,7 +3,10 @@ using Quark.Version.Orleans;
 
 namespace Tests;
 
-/// <summary>The rules of the package that need no silo. The classes here are abstract, so that Orleans does not take them for grains.</summary>
+/// <summary>
+/// The rules of the package that need no silo.
+/// The classes here are abstract, so that Orleans does not take them for grains.
+/// </summary>
 public sealed class GrainRuleTests
 {
     private const ulong Rollout = 7;
@@ -115,8 +118,10 @@ public sealed class GrainRuleTests
 
     public abstract class WithMigratingFields : WithCounter, IGrainMigrationParticipant
     {
-        public void OnDehydrate(IDehydrationContext dehydrationContext) => dehydrationContext.TryAddValue("count", Count);
+        public void OnDehydrate(IDehydrationContext dehydrationContext) =>
+            dehydrationContext.TryAddValue("count", Count);
 
-        public void OnRehydrate(IRehydrationContext rehydrationContext) => Count = rehydrationContext.TryGetValue("count", out int count) ? count : 0;
+        public void OnRehydrate(IRehydrationContext rehydrationContext) =>
+            Count = rehydrationContext.TryGetValue("count", out int count) ? count : 0;
     }
 }

@@ -10,12 +10,16 @@ public sealed class Haproxy : IDisposable
 
     public int Port { get; } = Places.FreePort();
 
-    /// <summary>The mode is <c>tcp</c>, or <c>http</c> for HTTP/2. The rules are lines of a <c>listen</c> section.</summary>
+    /// <summary>
+    /// The mode is <c>tcp</c>, or <c>http</c> for HTTP/2. The rules are lines of a <c>listen</c> section.
+    /// </summary>
     public Task StartAsync(string folder, string mode, params string[] rules)
     {
         string protocol = mode == "http" ? "proto h2" : "";
         string path = $"{folder}/haproxy-{Port}.cfg";
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             global
                 maxconn 100
             listen trackers
@@ -27,10 +31,18 @@ public sealed class Haproxy : IDisposable
                 default-server inter 200ms fall 1 {protocol}
                 {string.Join('\n', rules)}
 
-            """);
+            """
+        );
 
         // Debian installs it in a folder that only root has in PATH.
-        process = new Child("env", $"PATH={Environment.GetEnvironmentVariable("PATH")}:/usr/sbin", "haproxy", "-db", "-f", path);
+        process = new Child(
+            "env",
+            $"PATH={Environment.GetEnvironmentVariable("PATH")}:/usr/sbin",
+            "haproxy",
+            "-db",
+            "-f",
+            path
+        );
         return Wait.Until(ListensAsync);
     }
 

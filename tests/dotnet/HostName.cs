@@ -2,7 +2,10 @@ using System.Net;
 
 namespace Tests;
 
-/// <summary>A name with one address on loopback for each server. Until <see cref="ListAll"/>, look-ups give only the first address.</summary>
+/// <summary>
+/// A name with one address on loopback for each server.
+/// Until <see cref="ListAll"/>, look-ups give only the first address.
+/// </summary>
 public sealed class HostName : IDisposable
 {
     private readonly int port = Places.FreePort();
@@ -19,7 +22,8 @@ public sealed class HostName : IDisposable
 
     public void ListAll() => listed = addresses.Length;
 
-    public TrackerClient Connect() => new(new() { Endpoints = $"trackers.invalid:{port}" }, null, _ => addresses[..listed]);
+    public TrackerClient Connect() =>
+        new(new() { Endpoints = $"trackers.invalid:{port}" }, null, _ => addresses[..listed]);
 
     public void Dispose() => Array.ForEach(Relays, relay => relay.Dispose());
 }

@@ -43,25 +43,35 @@ public sealed class HostingTests : SiloTest
     [Fact]
     public async Task ASiloWithThePackageOffIsPlainOrleans()
     {
-        TestSilo silo = await Start("off", configure: options => (options.Enabled, options.Endpoints, options.StopGrace) = (false, null, TimeSpan.FromHours(1)));
+        TestSilo silo = await Start("off", configure: options =>
+            (options.Enabled, options.Endpoints, options.StopGrace) = (false, null, TimeSpan.FromHours(1))
+        );
         Assert.Equal(("off", 1), await silo.Grain("plain", "a").Ask());
         await Shows(silo, HealthStatus.Healthy, "Disabled");
         Assert.Equal(new HostOptions().ShutdownTimeout, silo.Get<IOptions<HostOptions>>().Value.ShutdownTimeout);
-        Assert.Equal(new SiloMessagingOptions().MaxForwardCount, silo.Get<IOptions<SiloMessagingOptions>>().Value.MaxForwardCount);
+        Assert.Equal(
+            new SiloMessagingOptions().MaxForwardCount,
+            silo.Get<IOptions<SiloMessagingOptions>>().Value.MaxForwardCount
+        );
         await silo.Host.StopAsync().WaitAsync(Wait.Patience);
     }
 
     [Fact]
     public async Task OnlyTheLastSiloStopsWithoutItsGrace()
     {
-        TestSilo last = await Start("last", configure: options => (options.StopGrace, options.DrainTime) = (TimeSpan.FromHours(1), TimeSpan.FromHours(1)));
+        TestSilo last = await Start("last", configure: options =>
+            (options.StopGrace, options.DrainTime) = (TimeSpan.FromHours(1), TimeSpan.FromHours(1))
+        );
         TestSilo first = await Start("first", configure: options => options.StopGrace = TimeSpan.FromSeconds(4));
         await first.Ask("local", Keys);
         var took = Stopwatch.StartNew();
         await first.Host.StopAsync();
         Assert.True(took.Elapsed >= TimeSpan.FromSeconds(4));
 
-        await Wait.Until(() => last.Get<IClusterMembershipService>().CurrentSnapshot.Members.Values.Any(silo => silo.Status == SiloStatus.Dead));
+        await Wait.Until(() =>
+            last.Get<IClusterMembershipService>()
+                .CurrentSnapshot.Members.Values.Any(silo => silo.Status == SiloStatus.Dead)
+        );
         await last.Host.StopAsync().WaitAsync(Wait.Patience);
         Assert.Equal(Keys.Order(), last.Script.Left.Order());
     }
@@ -75,15 +85,20 @@ public sealed class HostingTests : SiloTest
         {
             ShouldListenTo = source => source.Name is "System.Net.Http" or "Grpc.Net.Client",
             // OpenTelemetry's default sampler follows the parent in this way.
-            Sample = (ref span) => isThisTest.Value && (span.Parent == default || span.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded))
-                ? ActivitySamplingResult.AllDataAndRecorded
-                : ActivitySamplingResult.None,
+            Sample = (ref span) =>
+                isThisTest.Value
+                && (span.Parent == default || span.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded))
+                    ? ActivitySamplingResult.AllDataAndRecorded
+                    : ActivitySamplingResult.None,
             ActivityStarted = spans.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
 
         int beats = 0;
-        await using var lease = new SiloLease(Client, Describe("traced")) { Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) } };
+        await using var lease = new SiloLease(Client, Describe("traced"))
+        {
+            Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) },
+        };
         await lease.StartAsync();
         int ofTheStart = spans.Count;
         Assert.NotEqual(0, ofTheStart);
@@ -99,9 +114,14 @@ public sealed class HostingTests : SiloTest
         Assert.DoesNotContain(spans, span => span.Source.Name == "System.Net.Http");
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => silo.Services.AddHealthChecks().AddQuarkVersions();
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo.Services.AddHealthChecks().AddQuarkVersions();
 
-    private static Task Shows(TestSilo silo, HealthStatus status, string description) => Wait.Until(
-        async () => (await silo.Get<HealthCheckService>().CheckHealthAsync()).Entries["qvt"] is var entry && (entry.Status, entry.Description) == (status, description),
-        $"the health {status}: {description}");
+    private static Task Shows(TestSilo silo, HealthStatus status, string description) =>
+        Wait.Until(
+            async () =>
+                (await silo.Get<HealthCheckService>().CheckHealthAsync()).Entries["qvt"] is var entry
+                && (entry.Status, entry.Description) == (status, description),
+            $"the health {status}: {description}"
+        );
 }

@@ -12,7 +12,9 @@ public sealed class HungGrainTests : SiloTest
     public async Task ARollbackRescuesGrainsThatHang()
     {
         TestSilo a = await Start("a");
-        TestSilo b = await Start("b", "2.0.0", options => (options.HangTime, options.MoveTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(100)));
+        TestSilo b = await Start("b", "2.0.0", options =>
+            (options.HangTime, options.MoveTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(100))
+        );
         IRisky[] grains = await PutOnTheNewSilo(a, Keys);
         int hanging = 0;
         b.Script.OnCall = _ =>
@@ -38,9 +40,15 @@ public sealed class HungGrainTests : SiloTest
     {
         TestSilo a = await Start("a");
         TestSilo b = await Start("b", "2.0.0", options =>
-            (options.HangTime, options.MoveTimeout, options.DrainTime) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)));
+            (options.HangTime, options.MoveTimeout, options.DrainTime) = (
+                TimeSpan.FromMilliseconds(100),
+                TimeSpan.FromMilliseconds(100),
+                TimeSpan.FromHours(1)
+            )
+        );
         IRisky grain = (await PutOnTheNewSilo(a, ["blocked"])).Single();
-        TaskCompletionSource blocks = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();
+        TaskCompletionSource blocks = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            release = new();
         b.Script.OnCall = _ =>
         {
             blocks.SetResult();
@@ -54,7 +62,9 @@ public sealed class HungGrainTests : SiloTest
             await Operate("rollout rollback hanging");
             await log.Shows("Stop the silo b.");
             await b.Host.StopAsync().WaitAsync(Wait.Patience);
-            await Wait.Until(() => grain.Where().ContinueWith(asked => asked is { IsCompletedSuccessfully: true, Result: "a" }));
+            await Wait.Until(() =>
+                grain.Where().ContinueWith(asked => asked is { IsCompletedSuccessfully: true, Result: "a" })
+            );
         }
         finally
         {
@@ -63,12 +73,16 @@ public sealed class HungGrainTests : SiloTest
     }
 
     protected override void Configure(ISiloBuilder silo, string version) =>
-        silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Wait.Patience).Services.AddSingleton<ILoggerProvider>(log);
+        silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Wait.Patience)
+            .Services.AddSingleton<ILoggerProvider>(log);
 
     private async Task<IRisky[]> PutOnTheNewSilo(TestSilo caller, string[] keys)
     {
         await Operate("rollout start hanging 2.0.0 --steps 100% --step-time 1h");
-        IRisky[] grains = [.. keys.Select(key => caller.Get<IGrainFactory>().GetGrain<IRisky>(GrainId.Create("hanging", key)))];
+        IRisky[] grains =
+        [
+            .. keys.Select(key => caller.Get<IGrainFactory>().GetGrain<IRisky>(GrainId.Create("hanging", key))),
+        ];
         Assert.All(await Task.WhenAll(grains.Select(grain => grain.Where())), silo => Assert.Equal("b", silo));
         return grains;
     }

@@ -36,8 +36,9 @@ public sealed class IngressTests : TrackerTest
         using TrackerClient client = ClientOf(proxy);
 
         var large = new GetSiloRequest { SiloId = new string('x', 1_000_000) };
-        var error = await Assert.ThrowsAsync<TrackerException>(
-            () => client.CallAsync((tracker, call) => tracker.GetSiloAsync(large, call)));
+        var error = await Assert.ThrowsAsync<TrackerException>(() =>
+            client.CallAsync((tracker, call) => tracker.GetSiloAsync(large, call))
+        );
         Assert.Equal(StatusCode.Unavailable, error.Code);
     }
 
@@ -57,9 +58,13 @@ public sealed class IngressTests : TrackerTest
     public async Task AWriteWhoseAnswerTheProxyLosesActsOnce()
     {
         using var proxy = new Haproxy();
-        await proxy.StartAsync(Tracker.Folder, "http", $"server tracker {Tracker.Address}",
+        await proxy.StartAsync(
+            Tracker.Folder,
+            "http",
+            $"server tracker {Tracker.Address}",
             "http-response set-var(proc.answers) var(proc.answers,0),add(1)",
-            "http-response return status 500 if { var(proc.answers) -m int eq 1 }");
+            "http-response return status 500 if { var(proc.answers) -m int eq 1 }"
+        );
         using TrackerClient client = ClientOf(proxy);
         await Register(Describe("a"));
 
@@ -73,11 +78,13 @@ public sealed class IngressTests : TrackerTest
         };
 
         int tries = 0;
-        await client.CallAsync((tracker, call) =>
-        {
-            tries++;
-            return tracker.UpdateSiloAsync(request, call);
-        });
+        await client.CallAsync(
+            (tracker, call) =>
+            {
+                tries++;
+                return tracker.UpdateSiloAsync(request, call);
+            }
+        );
 
         Assert.Equal(2, tries);
         Assert.Equal(Scheduling.Cordoned, (await RecordOf("a"))!.Scheduling);
@@ -89,13 +96,20 @@ public sealed class IngressTests : TrackerTest
     private static Task List(TrackerClient client) =>
         client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call));
 
-    private static Task Watch(TrackerClient client) => client.StreamAsync(async (tracker, call) =>
-    {
-        using var watch = tracker.Watch(call);
+    private static Task Watch(TrackerClient client) =>
+        client.StreamAsync(
+            async (tracker, call) =>
+            {
+                using var watch = tracker.Watch(call);
 
-        // The proxy's answer may cancel the write. As in ClusterWatch, the read tells why the call has ended.
-        await watch.RequestStream.WriteAsync(new()).ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await watch.ResponseStream.MoveNext();
-    }, CancellationToken.None);
+                // The proxy's answer may cancel the write. As in ClusterWatch, the read tells why the call has ended.
+                await watch
+                    .RequestStream.WriteAsync(new())
+                    .ConfigureAwait(
+                        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                    );
+                await watch.ResponseStream.MoveNext();
+            },
+            CancellationToken.None
+        );
 }

@@ -44,14 +44,14 @@ public sealed class InterfaceVersionTests : SiloTest
     }
 
     private Task<TestSilo> StartBuild(string name, Type raised, int version) => StartHost(name, silo =>
-    {
-        SetInterfaceVersion(silo.Services, raised, version);
-        silo.UseQuarkVersions(Tracker.Address, options =>
         {
-            options.Service = "shop";
-            options.Build = name;
-            options.StopGrace = TimeSpan.FromMilliseconds(1);
-            options.CallTimeout = TimeSpan.FromMinutes(1);
+            SetInterfaceVersion(silo.Services, raised, version);
+            silo.UseQuarkVersions(Tracker.Address, options =>
+            {
+                options.Service = "shop";
+                options.Build = name;
+                options.StopGrace = TimeSpan.FromMilliseconds(1);
+                options.CallTimeout = TimeSpan.FromMinutes(1);
+            });
         });
-    });
 }

@@ -47,9 +47,10 @@ public sealed class JournalTests : CountingTest
     public async Task AnApplicationKeepsItsOwnProtocolServicesAndGetsAWarning()
     {
         Factory<IGrainContext, ILogConsistencyProtocolServices> own = _ => throw new NotSupportedException();
-        TestSilo a = await StartHost("a", silo => silo
-            .ConfigureServices(services => services.AddSingleton(own))
-            .UseQuarkVersions(Tracker.Address, options => options.CallTimeout = TimeSpan.FromMinutes(1)));
+        TestSilo a = await StartHost("a", silo =>
+            silo.ConfigureServices(services => services.AddSingleton(own))
+                .UseQuarkVersions(Tracker.Address, options => options.CallTimeout = TimeSpan.FromMinutes(1))
+        );
         await Operate("rollout start ledger 2.0.0 --step-time 1h");
 
         Assert.Same(own, a.Get<Factory<IGrainContext, ILogConsistencyProtocolServices>>());
@@ -57,9 +58,9 @@ public sealed class JournalTests : CountingTest
     }
 
     // Logging libraries replace the factory too.
-    protected override void Configure(ISiloBuilder silo, string version) => silo
-        .AddLogStorageBasedLogConsistencyProviderAsDefault()
-        .Services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance);
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo.AddLogStorageBasedLogConsistencyProviderAsDefault()
+            .Services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance);
 
     private static ILedger Ledger(TestSilo silo, string type, string key) =>
         silo.Get<IGrainFactory>().GetGrain<ILedger>(GrainId.Create(type, key));

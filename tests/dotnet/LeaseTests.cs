@@ -16,7 +16,9 @@ public sealed class LeaseTests : TrackerTest
         Tracker.Kill();
         await Wait.Until(() => !lease.IsConfirmed);
         await Tracker.StartAsync(durable: false);
-        await Wait.Until(async () => await RecordOf("a") is { Status: SiloStatus.Active, Scheduling: Scheduling.Draining });
+        await Wait.Until(async () =>
+            await RecordOf("a") is { Status: SiloStatus.Active, Scheduling: Scheduling.Draining }
+        );
     }
 
     [Fact]
@@ -25,7 +27,10 @@ public sealed class LeaseTests : TrackerTest
         int beats = 0;
         await Register(new SiloInfo(Describe("a")) { Service = "shop", BuildId = "good" });
         var silo = new SiloInfo(Describe("b")) { Service = "shop", BuildId = "bad" };
-        await using var lease = new SiloLease(Client, silo) { Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) } };
+        await using var lease = new SiloLease(Client, silo)
+        {
+            Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) },
+        };
         await lease.StartAsync();
         await Qvtctl("rollout rollback shop");
         await Wait.Until(() =>
@@ -37,8 +42,13 @@ public sealed class LeaseTests : TrackerTest
         await Tracker.StartAsync(durable: false);
         lease.RenewNow();
         await Wait.Until(async () => await RecordOf("b") is not null);
-        Service service = (await Client.CallAsync((tracker, call) => tracker.ListServicesAsync(new(), call))).Services.Single();
-        Assert.Equal([("good", Standing.Proven), ("bad", Standing.Rejected)], service.Builds.Select(build => (build.BuildId, build.Standing)));
+        Service service = (
+            await Client.CallAsync((tracker, call) => tracker.ListServicesAsync(new(), call))
+        ).Services.Single();
+        Assert.Equal(
+            [("good", Standing.Proven), ("bad", Standing.Rejected)],
+            service.Builds.Select(build => (build.BuildId, build.Standing))
+        );
     }
 
     [Fact]
@@ -60,12 +70,17 @@ public sealed class LeaseTests : TrackerTest
     public async Task LabelsChangeAndARefusedOneDoesNotEndTheLease()
     {
         int beats = 0;
-        await using var lease = new SiloLease(Client, Describe("a")) { Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) } };
+        await using var lease = new SiloLease(Client, Describe("a"))
+        {
+            Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) },
+        };
         await lease.StartAsync();
         await Qvtctl("silo cordon a");
         Assert.True(lease.SetLabel("note", "one"));
         Assert.False(lease.SetLabel("note", "one"));
-        await Wait.Until(async () => await RecordOf("a") is { Labels.Count: 1, Scheduling: Scheduling.Cordoned, Activity.Actors: > 1 });
+        await Wait.Until(async () =>
+            await RecordOf("a") is { Labels.Count: 1, Scheduling: Scheduling.Cordoned, Activity.Actors: > 1 }
+        );
 
         int before = Volatile.Read(ref beats);
         lease.SetLabel("note", " begins with a blank");
@@ -81,7 +96,10 @@ public sealed class LeaseTests : TrackerTest
         await using var lease = new SiloLease(Client, new SiloInfo(Describe("a")) { Port = 0 });
         var error = await Assert.ThrowsAsync<TrackerException>(() => lease.StartAsync());
         Assert.Equal((StatusCode.InvalidArgument, "silo.port"), (error.Code, error.Field));
-        Assert.Equal("ROLLOUT_NOT_FOUND", (await Assert.ThrowsAsync<TrackerException>(() => RolloutOf("Order"))).Reason);
+        Assert.Equal(
+            "ROLLOUT_NOT_FOUND",
+            (await Assert.ThrowsAsync<TrackerException>(() => RolloutOf("Order"))).Reason
+        );
     }
 
     [Theory]
@@ -89,7 +107,16 @@ public sealed class LeaseTests : TrackerTest
     [InlineData("QVT_SERVICE=", "", "")]
     public async Task TheBuildVariableCountsOnlyWithAService(string variable, string service, string build)
     {
-        using var silo = new Child("env", variable, "QVT_BUILD=3f2a9c1", "dotnet", Places.Assembly("Silo", "Silo"), $"http://{Tracker.Address}", "orders-1", "11111");
+        using var silo = new Child(
+            "env",
+            variable,
+            "QVT_BUILD=3f2a9c1",
+            "dotnet",
+            Places.Assembly("Silo", "Silo"),
+            $"http://{Tracker.Address}",
+            "orders-1",
+            "11111"
+        );
         await silo.SaysAsync("found orders-1");
         SiloInfo record = (await RecordOf("orders-1"))!;
         Assert.Equal((service, build), (record.Service, record.BuildId));
@@ -99,9 +126,17 @@ public sealed class LeaseTests : TrackerTest
     public async Task TheExampleReportsItsCallFindsItselfAndLeaves()
     {
         await Qvtctl("rollout start OrderActor 3.0.0 --from 2.1.0");
-        using var silo = new Child("dotnet", Places.Assembly("Silo", "Silo"), $"http://{Tracker.Address}", "orders-1", "11111");
+        using var silo = new Child(
+            "dotnet",
+            Places.Assembly("Silo", "Silo"),
+            $"http://{Tracker.Address}",
+            "orders-1",
+            "11111"
+        );
         await silo.SaysAsync("found orders-1 2.1.0");
-        await Wait.Until(async () => (await RolloutOf("OrderActor")).Progress.Comparisons[0].Current is { Calls: 1, Failed: 0 });
+        await Wait.Until(async () =>
+            (await RolloutOf("OrderActor")).Progress.Comparisons[0].Current is { Calls: 1, Failed: 0 }
+        );
         await silo.TerminateAsync();
         Assert.Equal(SiloStatus.Dead, (await RecordOf("orders-1"))?.Status);
     }

@@ -18,9 +18,16 @@ public sealed class LookUpTests : TrackerTest
     [Fact]
     public async Task ALookUpThatOutlastsItsCallIsUsedWhenItComes()
     {
-        var options = new TrackerOptions { Endpoints = Named(Tracker.Address), CallTimeout = TimeSpan.FromMilliseconds(50) };
+        var options = new TrackerOptions
+        {
+            Endpoints = Named(Tracker.Address),
+            CallTimeout = TimeSpan.FromMilliseconds(50),
+        };
         using var client = new TrackerClient(options, null, ResolveSlowly);
-        Assert.Contains("no name server has answered", (await Assert.ThrowsAsync<TrackerException>(() => List(client))).Message);
+        Assert.Contains(
+            "no name server has answered",
+            (await Assert.ThrowsAsync<TrackerException>(() => List(client))).Message
+        );
 
         options.CallTimeout = Wait.Patience;
         Task call = List(client);
@@ -34,7 +41,11 @@ public sealed class LookUpTests : TrackerTest
     {
         var log = new LogLines();
         using var relay = new Relay(Tracker.Address);
-        using var client = new TrackerClient(new() { Endpoints = $"{Named(Tracker.Address)},{relay.Address}", CallTimeout = Wait.Patience }, log, ResolveSlowly);
+        using var client = new TrackerClient(
+            new() { Endpoints = $"{Named(Tracker.Address)},{relay.Address}", CallTimeout = Wait.Patience },
+            log,
+            ResolveSlowly
+        );
         await List(client).WaitAsync(Wait.Patience / 6);
 
         relay.Cut();
@@ -80,7 +91,8 @@ public sealed class LookUpTests : TrackerTest
         using var server = new Haproxy();
         await server.StartAsync(Tracker.Folder, "http", $"http-request return {answer}");
         using var name = new HostName($"127.0.0.1:{server.Port}", Tracker.HttpAddress, Tracker.Address);
-        using TrackerClient watcher = name.Connect(), silo = name.Connect();
+        using TrackerClient watcher = name.Connect(),
+            silo = name.Connect();
         await using var watch = new ClusterWatch(watcher);
         await Wait.Until(() => name.Relays[0].Connections > 0);
         await using var lease = new SiloLease(silo, Describe("a"));
@@ -93,7 +105,8 @@ public sealed class LookUpTests : TrackerTest
 
     private static string Named(string address) => address.Replace("127.0.0.1", "tracker.invalid");
 
-    private static Task List(TrackerClient client) => client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call));
+    private static Task List(TrackerClient client) =>
+        client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call));
 
     private IPAddress[] ResolveSlowly(string name)
     {

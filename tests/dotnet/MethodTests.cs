@@ -5,7 +5,12 @@ namespace Tests;
 public sealed class MethodTests : TrackerTest
 {
     private static SiloInfo OfShop(string build = "a") =>
-        new(Describe(build)) { Service = "shop", BuildId = build, ActorTypeVersions = { ["Cart"] = new() } };
+        new(Describe(build))
+        {
+            Service = "shop",
+            BuildId = build,
+            ActorTypeVersions = { ["Cart"] = new() },
+        };
 
     [Fact]
     public async Task ASlotVotesWithItsFirstAnswerInEachReport()
@@ -18,7 +23,12 @@ public sealed class MethodTests : TrackerTest
             CallCount report = Assert.Single(lease.TakeReport());
             Assert.True(report is { Ok: 1, Failed: 1, Methods: [{ Endpoint: "Pay", Calls: 2, Failed: 1 }] });
             Assert.Equal(report.LatencyBuckets.Take(17), report.Methods[0].LatencyBuckets);
-            var vote = new Vote { Slot = (uint)RolloutSlots.Slot("Order", "7"), Kind = failed ? VoteKind.Failed : VoteKind.Good, TimeMs = 60_000 };
+            var vote = new Vote
+            {
+                Slot = (uint)RolloutSlots.Slot("Order", "7"),
+                Kind = failed ? VoteKind.Failed : VoteKind.Good,
+                TimeMs = 60_000,
+            };
             Assert.Equal(vote, Assert.Single(report.Methods[0].Votes));
         }
     }
@@ -30,7 +40,10 @@ public sealed class MethodTests : TrackerTest
         lease.Calls("Order").Begin(7, "Pay").End(failed: false, CallTiming.FirstAnswer);
         CallCount report = Assert.Single(lease.TakeReport());
 
-        Assert.True(report is { Ok: 1, Methods: [{ Calls: 1, LatencyBuckets: [], Votes: [{ TimeMs: 0, FirstTimeMs: 60_000 }] }] });
+        Assert.True(
+            report
+                is { Ok: 1, Methods: [{ Calls: 1, LatencyBuckets: [], Votes: [{ TimeMs: 0, FirstTimeMs: 60_000 }] }] }
+        );
         Assert.All(report.LatencyBuckets, calls => Assert.Equal(0ul, calls));
     }
 
@@ -66,7 +79,10 @@ public sealed class MethodTests : TrackerTest
         MethodVotes.AddFirstAnswersAsMethods(reports);
 
         Assert.Equal(64, reports[0].Methods.Count);
-        Assert.True(reports[0].Methods[40] is { Endpoint: "m0 (first)", Calls: 0, Votes: [{ Kind: VoteKind.Good, TimeMs: 60_000 }] });
+        Assert.True(
+            reports[0].Methods[40]
+                is { Endpoint: "m0 (first)", Calls: 0, Votes: [{ Kind: VoteKind.Good, TimeMs: 60_000 }] }
+        );
     }
 
     [Fact]
@@ -97,7 +113,9 @@ public sealed class MethodTests : TrackerTest
         await using var lease = new SiloLease(Client, OfShop()) { HangTime = TimeSpan.FromMilliseconds(1) };
         RunningCall call = lease.Calls("Order").Begin(7, "Pay");
         await Task.Delay(20 * lease.HangTime);
-        Assert.True(lease.TakeReport() is [{ Failed: 1, Methods: [{ Failed: 1, Votes: [{ Kind: VoteKind.Failed }] }] }]);
+        Assert.True(
+            lease.TakeReport() is [{ Failed: 1, Methods: [{ Failed: 1, Votes: [{ Kind: VoteKind.Failed }] }] }]
+        );
         call.End(failed: false);
         Assert.Empty(lease.TakeReport());
     }
@@ -133,7 +151,8 @@ public sealed class MethodTests : TrackerTest
     [Fact]
     public async Task MethodsAreCountedOnlyInARollout()
     {
-        await using SiloLease first = new(Client, OfShop("a")), second = new(Client, OfShop("b"));
+        await using SiloLease first = new(Client, OfShop("a")),
+            second = new(Client, OfShop("b"));
         await first.StartAsync();
         first.Calls("Order").Begin(7, "Pay").End(failed: false);
         Assert.True(first.TakeReport() is [{ Ok: 1, Methods: [] }]);

@@ -41,9 +41,19 @@ public sealed class OldestTests : PackageTest
 
     private async Task<string> BuildHello(string orleans)
     {
-        string project = Regex.Replace(Project.Replace("net10.0", "net8.0"), "(?<=Orleans.Server\" Version=\")[^\"]+", orleans);
-        string assembly = await Build("hello", project, Block("csharp", "class HelloGrain").Replace("11111", port),
-            "--self-contained", "--use-current-runtime", "-p:DisableTransitiveFrameworkReferenceDownloads=true");
+        string project = Regex.Replace(
+            Project.Replace("net10.0", "net8.0"),
+            "(?<=Orleans.Server\" Version=\")[^\"]+",
+            orleans
+        );
+        string assembly = await Build(
+            "hello",
+            project,
+            Block("csharp", "class HelloGrain").Replace("11111", port),
+            "--self-contained",
+            "--use-current-runtime",
+            "-p:DisableTransitiveFrameworkReferenceDownloads=true"
+        );
         return Path.ChangeExtension(assembly, null);
     }
 }

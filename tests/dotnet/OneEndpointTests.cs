@@ -39,11 +39,14 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
     public async Task ClientsLeaveACutTrackerBehindABalancer(string mode, string host)
     {
         using var balancer = new Haproxy();
-        await balancer.StartAsync(Tracker.Folder, mode,
+        await balancer.StartAsync(
+            Tracker.Folder,
+            mode,
             "option httpchk GET /readyz/writes",
             "timeout check 1m",
             $"server first {Tracker.Address} check port {IPEndPoint.Parse(Tracker.HttpAddress).Port} check-proto h1",
-            $"server other {Other.Address} backup");
+            $"server other {Other.Address} backup"
+        );
         await AllMove(() => new(new() { Endpoints = $"{host}:{balancer.Port}" }), Link.Cut);
     }
 
@@ -72,13 +75,18 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
         Assert.Equal(before.Incarnation, (await RecordOf("a"))?.Incarnation);
     }
 
-    /// <summary>A watch, a lease and a caller begin at the first tracker. Each has its own client, so each must notice the fault by itself.</summary>
+    /// <summary>
+    /// A watch, a lease and a caller begin at the first tracker.
+    /// Each has its own client, so each must notice the fault by itself.
+    /// </summary>
     private async Task AllMove(Func<TrackerClient> connect, Action fault)
     {
         await Register(Describe("new", "2.0.0"));
         await Qvtctl("rollout start Order 2.0.0 --from 1.0.0");
 
-        using TrackerClient watcher = connect(), silo = connect(), caller = connect();
+        using TrackerClient watcher = connect(),
+            silo = connect(),
+            caller = connect();
         await using var watch = new ClusterWatch(watcher);
         await using var lease = new SiloLease(silo, Describe("a", leaseSeconds: LeaseSeconds));
         await lease.StartAsync();
@@ -97,7 +105,9 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
         Assert.InRange(elapsed.Elapsed.TotalSeconds, 0, 10);
 
         await Wait.Until(async () => await Metric(Other, "qvt_heartbeats_total") > 0 && lease.IsConfirmed);
-        SiloInfo after = (await Other.Client.CallAsync((tracker, call) => tracker.GetSiloAsync(new() { SiloId = "a" }, call))).Silo;
+        SiloInfo after = (
+            await Other.Client.CallAsync((tracker, call) => tracker.GetSiloAsync(new() { SiloId = "a" }, call))
+        ).Silo;
         Assert.Equal((Quark.Version.V1.SiloStatus.Active, incarnation), (after.Status, after.Incarnation));
     }
 }

@@ -14,7 +14,12 @@ public sealed class PackageTests : PackageTest
         await silo.SaysAsync("100 on hello-1");
         Assert.Equal("hello-1", (await Tracker.FindAsync("hello")).Silos.Single().SiloId);
 
-        string clientProject = Regex.Replace(Project, ".*Microsoft.Orleans.*", "").Replace("Version.Orleans", "Version.Client");
-        Assert.Contains("orders-1 serves order-17", await Child.RunAsync("dotnet", await Build("orders", clientProject, Block("csharp", "new SiloLease"))));
+        string clientProject = Regex
+            .Replace(Project, ".*Microsoft.Orleans.*", "")
+            .Replace("Version.Orleans", "Version.Client");
+        Assert.Contains(
+            "orders-1 serves order-17",
+            await Child.RunAsync("dotnet", await Build("orders", clientProject, Block("csharp", "new SiloLease")))
+        );
     }
 }

@@ -14,7 +14,9 @@ public sealed class PlacementTests : SiloTest
         var record = (await RecordOf("a"))!;
         Assert.Equal(SiloStatus.Active, record.Status);
         Assert.Empty(Strategies.Concat(["worker", "fixed", "box`1"]).Except(record.ActorTypeVersions.Keys));
-        Assert.All(record.ActorTypeVersions.Values, type => Assert.Equal(("1.0.0", "Tests"), (type.Version, type.AssemblyName)));
+        Assert.All(record.ActorTypeVersions.Values, type =>
+            Assert.Equal(("1.0.0", "Tests"), (type.Version, type.AssemblyName))
+        );
         Assert.Equal("Tests.IProbe=7", record.Labels["orleans.interfaces"]);
 
         await a.Ask("plain", Keys);
@@ -57,13 +59,17 @@ public sealed class PlacementTests : SiloTest
         await b.Ask("local", Keys);
         await a.Ask("local", Keys);
         await Operate("silo cordon b");
-        await Task.WhenAll(Keys.Select(key => b.Grain("local", key).Cast<IGrainManagementExtension>().DeactivateOnIdle().AsTask()));
+        await Task.WhenAll(
+            Keys.Select(key => b.Grain("local", key).Cast<IGrainManagementExtension>().DeactivateOnIdle().AsTask())
+        );
         await Wait.Until(() => !b.Get<Quark.Version.Orleans.Activations>().All.Any());
 
         // Orleans may have dropped some of the old addresses. These grains start on a.
         int strays = (await a.Ask("local", Keys)).Count(answer => answer.Silo == "b");
-        await Wait.Until(() => b.Moves("moved") + b.Moves("deactivated") >= Math.Max(strays, 1)
-            && !b.Get<Quark.Version.Orleans.Activations>().All.Any());
+        await Wait.Until(() =>
+            b.Moves("moved") + b.Moves("deactivated") >= Math.Max(strays, 1)
+            && !b.Get<Quark.Version.Orleans.Activations>().All.Any()
+        );
         Assert.Equal(0, b.Moves("deactivated"));
         Assert.All(await a.Ask("local", Keys), answer => Assert.Equal(("a", 2), answer));
     }
@@ -81,7 +87,9 @@ public sealed class PlacementTests : SiloTest
     [Fact]
     public async Task ASiloThatTheTrackerRefusesDoesNotStart()
     {
-        var error = await Assert.ThrowsAsync<TrackerException>(() => Start("a", configure: options => options.SiloId = ".."));
+        var error = await Assert.ThrowsAsync<TrackerException>(() =>
+            Start("a", configure: options => options.SiloId = "..")
+        );
         Assert.Equal("silo.silo_id", error.Field);
     }
 }

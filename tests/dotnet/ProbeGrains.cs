@@ -47,7 +47,8 @@ public abstract class Probe : Grain, IProbe, IGrainMigrationParticipant
         return Task.CompletedTask;
     }
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken) => Script.OnActivate(this.GetPrimaryKeyString());
+    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
+        Script.OnActivate(this.GetPrimaryKeyString());
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
@@ -93,6 +94,9 @@ public sealed class OwnPlacementAttribute() : PlacementAttribute(new OwnPlacemen
 /// <summary>Takes the silo that started first, and knows nothing of hints.</summary>
 public sealed class OwnDirector : IPlacementDirector
 {
-    public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context) =>
-        Task.FromResult(context.GetCompatibleSilos(target).MinBy(silo => silo.Endpoint.Port)!);
+    public Task<SiloAddress> OnAddActivation(
+        PlacementStrategy strategy,
+        PlacementTarget target,
+        IPlacementContext context
+    ) => Task.FromResult(context.GetCompatibleSilos(target).MinBy(silo => silo.Endpoint.Port)!);
 }

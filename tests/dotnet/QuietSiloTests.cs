@@ -13,7 +13,10 @@ public sealed class QuietSiloTests : SiloTest
         async Task Expect(string command, string silo)
         {
             await Operate(command);
-            await Wait.Until(async () => (await b.Ask("worker", Keys)).All(answer => answer.Silo == silo), $"workers on {silo} after {command}");
+            await Wait.Until(
+                async () => (await b.Ask("worker", Keys)).All(answer => answer.Silo == silo),
+                $"workers on {silo} after {command}"
+            );
         }
 
         await Expect("silo cordon b", "b");

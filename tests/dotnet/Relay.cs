@@ -3,7 +3,9 @@ using System.Net.Sockets;
 
 namespace Tests;
 
-/// <summary>Passes TCP connections on to a server on loopback. A test can make it lose the server's answers, or cut it.</summary>
+/// <summary>
+/// Passes TCP connections on to a server on loopback. A test can make it lose the server's answers, or cut it.
+/// </summary>
 public sealed class Relay : IDisposable
 {
     private readonly TcpListener listener;
@@ -52,10 +54,14 @@ public sealed class Relay : IDisposable
 
     private async Task ServeAsync(TcpClient accepted, IPEndPoint server, CancellationToken cancel)
     {
-        using TcpClient front = accepted, back = new();
+        using TcpClient front = accepted,
+            back = new();
         front.NoDelay = back.NoDelay = true;
         await back.ConnectAsync(server, cancel);
-        await Task.WhenAny(front.GetStream().CopyToAsync(back.GetStream(), cancel), AnswerAsync(back.GetStream(), front.GetStream(), cancel));
+        await Task.WhenAny(
+            front.GetStream().CopyToAsync(back.GetStream(), cancel),
+            AnswerAsync(back.GetStream(), front.GetStream(), cancel)
+        );
     }
 
     private async Task AnswerAsync(Stream from, Stream to, CancellationToken cancel)

@@ -10,8 +10,8 @@ using Quark.Version.V1;
 namespace Tests;
 
 /// <summary>
-/// Version 2.0.0 adds the type counted, and removes the type hashed. The types random and own come from libraries. Only the library
-/// of random has a new version.
+/// Version 2.0.0 adds the type counted, and removes the type hashed. The types random and own come from libraries.
+/// Only the library of random has a new version.
 /// </summary>
 public sealed class ReleaseTests : SiloTest
 {
@@ -27,10 +27,19 @@ public sealed class ReleaseTests : SiloTest
         await Operate("rollout pause plain");
 
         Rollout rollout = (await RolloutOf("plain")).Rollout;
-        Assert.Equal(["counted", "plain", "random"], rollout.ActorTypes.Select(type => type.ActorType).Intersect(["plain", "random", "own", "counted", "hashed"]).Order());
+        Assert.Equal(
+            ["counted", "plain", "random"],
+            rollout
+                .ActorTypes.Select(type => type.ActorType)
+                .Intersect(["plain", "random", "own", "counted", "hashed"])
+                .Order()
+        );
         foreach (string type in new[] { "plain", "random" })
         {
-            Assert.Equal(Keys.Select(key => RolloutSlots.Takes(rollout.Number, 5000, RolloutSlots.Slot(type, key)) ? "b" : "a"), await Where(a, type));
+            Assert.Equal(
+                Keys.Select(key => RolloutSlots.Takes(rollout.Number, 5000, RolloutSlots.Slot(type, key)) ? "b" : "a"),
+                await Where(a, type)
+            );
         }
         Assert.All(await Where(a, "counted"), silo => Assert.Equal("b", silo));
         Assert.All(await Where(b, "hashed"), silo => Assert.Equal("a", silo));
@@ -40,7 +49,8 @@ public sealed class ReleaseTests : SiloTest
         Assert.All(await Where(a, "counted"), silo => Assert.Equal("b", silo));
     }
 
-    // The tracker waits for calls only if it expects 8 actors in the share. Clients may call workers only through old silos.
+    // The tracker waits for calls only if it expects 8 actors in the share.
+    // Clients may call workers only through old silos.
     [Fact]
     public async Task AllStatelessWorkersOfATypeCountAsOneActor()
     {
@@ -62,7 +72,10 @@ public sealed class ReleaseTests : SiloTest
         await Operate("rollout start plain 2.0.0 --step-time 1h");
         await Start("b", "2.0.0", interfaceVersion: 2);
         await log.Shows("Rollout 1 raises the interface Tests.IProbe from version 1 to 2.");
-        Assert.Contains("the interface of \"plain\" changes from version 1.0.0 to 2.0.0", await Qvtctl("rollout status plain"));
+        Assert.Contains(
+            "the interface of \"plain\" changes from version 1.0.0 to 2.0.0",
+            await Qvtctl("rollout status plain")
+        );
     }
 
     [Theory]
@@ -73,9 +86,16 @@ public sealed class ReleaseTests : SiloTest
     [InlineData(VersionSource.Informational, "nightly", null)]
     public void AVersionComesFromTheChosenAttribute(VersionSource source, string informational, string? expected)
     {
-        static CustomAttributeBuilder Attribute<T>(string text) => new(typeof(T).GetConstructor([typeof(string)])!, [text]);
-        var assembly = AssemblyBuilder.DefineDynamicAssembly(new("Shop, Version=1.2.0.0"), AssemblyBuilderAccess.RunAndCollect,
-            [Attribute<AssemblyInformationalVersionAttribute>(informational), Attribute<AssemblyFileVersionAttribute>("1.2.37.41394")]);
+        static CustomAttributeBuilder Attribute<T>(string text) =>
+            new(typeof(T).GetConstructor([typeof(string)])!, [text]);
+        var assembly = AssemblyBuilder.DefineDynamicAssembly(
+            new("Shop, Version=1.2.0.0"),
+            AssemblyBuilderAccess.RunAndCollect,
+            [
+                Attribute<AssemblyInformationalVersionAttribute>(informational),
+                Attribute<AssemblyFileVersionAttribute>("1.2.37.41394"),
+            ]
+        );
         Assert.Equal(expected, source.Read(assembly)?.ToString());
     }
 
@@ -86,15 +106,22 @@ public sealed class ReleaseTests : SiloTest
     {
         await Start("a", configure: options => (options.Version, options.VersionSource) = (null, source));
         Assert.Equal(expected, (await RecordOf("a"))!.ActorTypeVersions["plain"].Version);
-        Assert.Equal(source == VersionSource.Assembly, log.Any(line => line.Contains("Tests have the version 1.0.0, but its informational version is 1.0.37")));
+        Assert.Equal(
+            source == VersionSource.Assembly,
+            log.Any(line => line.Contains("Tests have the version 1.0.0, but its informational version is 1.0.37"))
+        );
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => silo.Services
-        .AddSingleton<ILoggerProvider>(log)
-        .AddSingleton<IGrainPropertiesProvider>(new Libraries(version == "1.0.0" ? "7.3.0" : "7.4.0"))
-        .PostConfigure<GrainTypeOptions>(types => types.Classes.Remove(version == "1.0.0" ? typeof(CountedGrain) : typeof(HashedGrain)));
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo
+            .Services.AddSingleton<ILoggerProvider>(log)
+            .AddSingleton<IGrainPropertiesProvider>(new Libraries(version == "1.0.0" ? "7.3.0" : "7.4.0"))
+            .PostConfigure<GrainTypeOptions>(types =>
+                types.Classes.Remove(version == "1.0.0" ? typeof(CountedGrain) : typeof(HashedGrain))
+            );
 
-    private static async Task<IEnumerable<string>> Where(TestSilo caller, string type) => (await caller.Ask(type, Keys)).Select(answer => answer.Silo);
+    private static async Task<IEnumerable<string>> Where(TestSilo caller, string type) =>
+        (await caller.Ask(type, Keys)).Select(answer => answer.Silo);
 
     /// <summary>Gives two classes the versions that they would have in assemblies of their own.</summary>
     private sealed class Libraries(string ofRandom) : IGrainPropertiesProvider

@@ -13,10 +13,19 @@ public sealed class RolloutTests : SiloTest
         await a.Ask("local", Keys);
         await a.Ask("fixed", Keys);
         int calls = 1;
-        foreach (string command in new[] { "start local fixed 2.0 --steps 30%,70%,100% --step-time 1h", "advance local", "rollback local" })
+        foreach (
+            string command in new[]
+            {
+                "start local fixed 2.0 --steps 30%,70%,100% --step-time 1h",
+                "advance local",
+                "rollback local",
+            }
+        )
         {
             await Operate($"rollout {command}");
-            string[] found = await Task.WhenAll(Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId));
+            string[] found = await Task.WhenAll(
+                Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId)
+            );
             await Wait.Until(() => a.Moves("moved") - b.Moves("moved") == found.Count("b".Equals));
             calls++;
             Assert.Equal(found.Select(silo => (silo, calls)), await a.Ask("local", Keys));
@@ -25,7 +34,11 @@ public sealed class RolloutTests : SiloTest
         Assert.InRange(b.Moves("moved"), 1, Keys.Length - 1);
 
         // A drain of the last good silo would undo the rollback.
-        await Wait.Until(async () => (await Client.CallAsync((tracker, call) => tracker.CheckStopAsync(new() { SiloIds = { "a" } }, call))).Result == StopResult.Blocked);
+        await Wait.Until(async () =>
+            (
+                await Client.CallAsync((tracker, call) => tracker.CheckStopAsync(new() { SiloIds = { "a" } }, call))
+            ).Result == StopResult.Blocked
+        );
         Assert.Contains("EMPTY", await Qvtctl("silo drain b --wait"));
     }
 
@@ -39,9 +52,14 @@ public sealed class RolloutTests : SiloTest
         b.Script.OnCall = _ => throw new IOException();
         b.Script.OnActivate = _ => failsToActivate ? throw new IOException() : Task.CompletedTask;
         await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
-        await Assert.ThrowsAnyAsync<Exception>(() => a.Ask("plain", Keys.Concat(Enumerable.Range(0, 500).Select(number => $"{number}"))));
+        await Assert.ThrowsAnyAsync<Exception>(() =>
+            a.Ask("plain", Keys.Concat(Enumerable.Range(0, 500).Select(number => $"{number}")))
+        );
 
-        await Wait.Until(async () => (await RolloutOf("plain")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore });
+        await Wait.Until(async () =>
+            (await RolloutOf("plain")).Rollout
+                is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore }
+        );
         await Wait.Until(() => a.Ask("plain", Keys).ContinueWith(asked => asked.IsCompletedSuccessfully));
     }
 
@@ -55,9 +73,14 @@ public sealed class RolloutTests : SiloTest
         await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
         Task asked = a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
 
-        await Wait.Until(async () => (await RolloutOf("plain")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore });
+        await Wait.Until(async () =>
+            (await RolloutOf("plain")).Rollout
+                is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore }
+        );
         release.SetResult();
-        await asked.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await asked.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
     }
 
     [Fact]
@@ -85,8 +108,12 @@ public sealed class RolloutTests : SiloTest
         await a.Ask("local", Keys);
 
         await Operate("silo cordon spare");
-        await a.Get<TrackerLink>().Watch.WaitAsync(snapshot => snapshot.ActorType("local").Overflow is not null).WaitAsync(Wait.Patience);
-        string[] found = await Task.WhenAll(Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId));
+        await a.Get<TrackerLink>()
+            .Watch.WaitAsync(snapshot => snapshot.ActorType("local").Overflow is not null)
+            .WaitAsync(Wait.Patience);
+        string[] found = await Task.WhenAll(
+            Keys.Select(async key => (await Tracker.FindAsync("local", key)).Silos.Single().SiloId)
+        );
         Assert.InRange(found.Count("b".Equals), 1, Keys.Length - 1);
         await Wait.Until(() => a.Moves("moved") == found.Count("b".Equals));
         Assert.Equal(found.Select(silo => (silo, 2)), await a.Ask("local", Keys));
@@ -115,7 +142,10 @@ public sealed class RolloutTests : SiloTest
     public async Task ASlowerVersionIsBadUnlessItIsFastEnough(double fastEnoughSeconds, bool isBad)
     {
         void Configure(QuarkVersionOptions options) =>
-            (options.FastEnough, options.LeaseTime) = (TimeSpan.FromSeconds(fastEnoughSeconds), TimeSpan.FromSeconds(9));
+            (options.FastEnough, options.LeaseTime) = (
+                TimeSpan.FromSeconds(fastEnoughSeconds),
+                TimeSpan.FromSeconds(9)
+            );
         TestSilo a = await Start("a", "1.0.0", Configure);
         TestSilo b = await Start("b", "2.0.0", Configure);
         b.Script.OnCall = _ => Task.Delay(TimeSpan.FromSeconds(2));
@@ -126,7 +156,9 @@ public sealed class RolloutTests : SiloTest
         {
             await a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
             Rollout rollout = (await RolloutOf("plain")).Rollout;
-            return isBad ? rollout is { State: RolloutState.Frozen, Decision.Verdict: Verdict.Slower } : rollout.Step == 1;
+            return isBad
+                ? rollout is { State: RolloutState.Frozen, Decision.Verdict: Verdict.Slower }
+                : rollout.Step == 1;
         });
     }
 
@@ -137,7 +169,10 @@ public sealed class RolloutTests : SiloTest
         await Operate("rollout start random 2.0.0 --steps 30%,100% --step-time 1h");
         Tracker.Kill();
         await Start("b", "2.0.0");
-        Assert.Equal(Keys.Select(key => (RolloutSlots.Takes(1, 3000, RolloutSlots.Slot("random", key)) ? "b" : "a", 1)), await a.Ask("random", Keys));
+        Assert.Equal(
+            Keys.Select(key => (RolloutSlots.Takes(1, 3000, RolloutSlots.Slot("random", key)) ? "b" : "a", 1)),
+            await a.Ask("random", Keys)
+        );
     }
 
     [Fact]

@@ -46,7 +46,9 @@ public sealed class RunningWorkTests : SiloTest
     [InlineData("drain")]
     public async Task AMoveWaitsForTransactionsAndEnumerations(string cause)
     {
-        TestSilo a = await Start("a", configure: options => (options.MovesAtOnce, options.MoveTimeout) = (1, Wait.Patience));
+        TestSilo a = await Start("a", configure: options =>
+            (options.MovesAtOnce, options.MoveTimeout) = (1, Wait.Patience)
+        );
         await Start("b", "2.0.0");
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         a.Script.OnCall = key => key == "teller" && reached.TrySetResult() ? gate.Task : Task.CompletedTask;
@@ -55,7 +57,10 @@ public sealed class RunningWorkTests : SiloTest
         IAsyncEnumerator<int> numbers = Busy(a, "feed").Numbers().GetAsyncEnumerator();
         await numbers.MoveNextAsync();
 
-        await MoveOthers(a, cause == "drain" ? "silo drain a" : "rollout start local account busy 2.0.0 --steps 100% --step-time 1h");
+        await MoveOthers(
+            a,
+            cause == "drain" ? "silo drain a" : "rollout start local account busy 2.0.0 --steps 100% --step-time 1h"
+        );
         await numbers.MoveNextAsync();
         Assert.Equal(2, numbers.Current);
         gate.SetResult();
@@ -64,14 +69,17 @@ public sealed class RunningWorkTests : SiloTest
 
         // These grains get no more calls, and their sessions last longer than this wait.
         await Wait.Until(() => a.Script.Left.Count == Keys.Length + Accounts.Length + 1);
-        int[] balances = await Task.WhenAll(Accounts.Select(key => a.Get<IGrainFactory>().GetGrain<IAccount>(key).Add(0)));
+        int[] balances = await Task.WhenAll(
+            Accounts.Select(key => a.Get<IGrainFactory>().GetGrain<IAccount>(key).Add(0))
+        );
         Assert.Equal([0, -5, 5], balances);
     }
 
     [Fact]
     public async Task OnlyADrainOrARollbackEndsWorkThatGoesOn()
     {
-        void Impatient(QuarkVersionOptions options) => (options.MovesAtOnce, options.MoveTimeout) = (1, TimeSpan.FromMilliseconds(200));
+        void Impatient(QuarkVersionOptions options) =>
+            (options.MovesAtOnce, options.MoveTimeout) = (1, TimeSpan.FromMilliseconds(200));
         TestSilo a = await Start("a", configure: Impatient);
         await Start("b", "2.0.0", Impatient);
         IAsyncEnumerator<int> old = Busy(a, "old").Numbers().GetAsyncEnumerator();
@@ -105,13 +113,17 @@ public sealed class RunningWorkTests : SiloTest
     [Fact]
     public async Task SettingsChooseWhichGrainsARolloutMoves()
     {
-        IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
-        {
-            ["MovesAtOnce"] = "1",
-            ["RolloutMoves"] = "None",
-            ["RolloutMovesByType:busy"] = "All",
-            ["RolloutMovesByType:local"] = "Safe",
-        }).Build();
+        IConfiguration settings = new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                new Dictionary<string, string?>
+                {
+                    ["MovesAtOnce"] = "1",
+                    ["RolloutMoves"] = "None",
+                    ["RolloutMovesByType:busy"] = "All",
+                    ["RolloutMovesByType:local"] = "Safe",
+                }
+            )
+            .Build();
         TestSilo a = await Start("a", configure: settings.Bind);
         await a.Ask("plain", Keys);
         await Busy(a, "timer").SetTimer(Hour, Hour);
@@ -124,7 +136,12 @@ public sealed class RunningWorkTests : SiloTest
         await Operate("rollout rollback plain");
         await AreOn("a", a, "plain", "new");
 
-        Assert.Contains("Safe, None or All", Assert.Throws<ArgumentException>(new QuarkVersionOptions { RolloutMoves = (RolloutMoves)7 }.Validate).Message);
+        Assert.Contains(
+            "Safe, None or All",
+            Assert
+                .Throws<ArgumentException>(new QuarkVersionOptions { RolloutMoves = (RolloutMoves)7 }.Validate)
+                .Message
+        );
     }
 
     public override Task DisposeAsync()
@@ -133,20 +150,28 @@ public sealed class RunningWorkTests : SiloTest
         return base.DisposeAsync();
     }
 
-    protected override void Configure(ISiloBuilder silo, string version) => silo.UseTransactions()
-        .Configure<TransactionalStateOptions>(options => options.LockTimeout = Wait.Patience)
-        .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Wait.Patience);
+    protected override void Configure(ISiloBuilder silo, string version) =>
+        silo.UseTransactions()
+            .Configure<TransactionalStateOptions>(options => options.LockTimeout = Wait.Patience)
+            .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Wait.Patience);
 
     private static void OneAtATime(QuarkVersionOptions options) => options.MovesAtOnce = 1;
 
     private static IBusy Busy(TestSilo silo, string key) => silo.Get<IGrainFactory>().GetGrain<IBusy>(key);
 
     private static Task AreOn(string name, TestSilo caller, string type, params string[] keys) =>
-        Wait.Until(async () => (await caller.Ask(type, keys)).All(answer => answer.Silo == name), $"{string.Join(", ", keys)} on {name}");
+        Wait.Until(
+            async () => (await caller.Ask(type, keys)).All(answer => answer.Silo == name),
+            $"{string.Join(", ", keys)} on {name}"
+        );
 
-    private Task RollOut(TestSilo silo, string types) => MoveOthers(silo, $"rollout start local {types} 2.0.0 --steps 100% --step-time 1h");
+    private Task RollOut(TestSilo silo, string types) =>
+        MoveOthers(silo, $"rollout start local {types} 2.0.0 --steps 100% --step-time 1h");
 
-    /// <summary>A silo begins with its coldest grains. So when the grains of this method have left, it has looked at the earlier ones.</summary>
+    /// <summary>
+    /// A silo begins with its coldest grains.
+    /// So when the grains of this method have left, it has looked at the earlier ones.
+    /// </summary>
     private async Task MoveOthers(TestSilo silo, string command)
     {
         await silo.Ask("local", Keys);

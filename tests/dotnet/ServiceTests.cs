@@ -47,7 +47,8 @@ public sealed class ServiceTests : SiloTest
         await Wait.Until(async () =>
         {
             await ((Task)a.Ask("plain", Keys)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return (await RolloutOf("shop")).Rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore };
+            return (await RolloutOf("shop")).Rollout
+                is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.FailsMore };
         });
 
         await StartBuild("c", "shop", "f00d+fixed");
@@ -75,12 +76,18 @@ public sealed class ServiceTests : SiloTest
         await Wait.Until(async () =>
         {
             // Both builds fail a quarter of these calls.
-            var others = Enumerable.Range(0, 32).Select(i => i < 8 ? Grain($"broken-{round}-{i}").Await(default) : Grain($"{round}-{i}").Where());
-            await Task.WhenAll(others.Append(Rare(Grain($"rare-{round++}")))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var others = Enumerable
+                .Range(0, 32)
+                .Select(i => i < 8 ? Grain($"broken-{round}-{i}").Await(default) : Grain($"{round}-{i}").Where());
+            await Task.WhenAll(others.Append(Rare(Grain($"rare-{round++}"))))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Array.ForEach([a, b], silo => silo.Get<TrackerLink>().Lease.RenewNow());
             return (await RolloutOf("shop")).Rollout.State == RolloutState.RolledBack;
         });
-        Assert.Matches($@"^counting\.{method} failed for (\d+) of \1 actors, against 0 of", (await RolloutOf("shop")).Rollout.Decision.Votes.Text);
+        Assert.Matches(
+            $@"^counting\.{method} failed for (\d+) of \1 actors, against 0 of",
+            (await RolloutOf("shop")).Rollout.Decision.Votes.Text
+        );
     }
 
     [Fact]
@@ -105,9 +112,21 @@ public sealed class ServiceTests : SiloTest
     {
         await Qvtctl("policy set --steps 100%:1s");
         List<SiloLease> leases = [];
-        foreach (var (service, build) in new[] { ("billing", "f00d"), ("shop", "f00d"), ("billing", "beef"), ("shop", "beef") })
+        foreach (
+            var (service, build) in new[]
+            {
+                ("billing", "f00d"),
+                ("shop", "f00d"),
+                ("billing", "beef"),
+                ("shop", "beef"),
+            }
+        )
         {
-            var silo = new SiloInfo(Describe($"{service}-{build}", leaseSeconds: 6)) { Service = service, BuildId = build };
+            var silo = new SiloInfo(Describe($"{service}-{build}", leaseSeconds: 6))
+            {
+                Service = service,
+                BuildId = build,
+            };
             silo.Labels.Add(service == "billing" ? "qvt.hold" : "other", "it is busy");
             leases.Add(new SiloLease(Client, silo));
             await leases[^1].StartAsync();
@@ -134,7 +153,13 @@ public sealed class ServiceTests : SiloTest
         {
             var grains = new GrainTypeOptions();
             grains.Classes.UnionWith(classes);
-            return new SiloCode(Options.Create(new QuarkVersionOptions { Service = "shop" }), Options.Create(grains), Options.Create(new TypeManifestOptions())).Build.Id;
+            return new SiloCode(
+                Options.Create(new QuarkVersionOptions { Service = "shop" }),
+                Options.Create(grains),
+                Options.Create(new TypeManifestOptions())
+            )
+                .Build
+                .Id;
         }
         Assert.Equal(NameOf(typeof(PlainGrain), typeof(Places)), NameOf(typeof(Places), typeof(LocalGrain)));
         Assert.NotEqual(NameOf(typeof(PlainGrain), typeof(Places)), NameOf(typeof(PlainGrain)));
@@ -144,8 +169,14 @@ public sealed class ServiceTests : SiloTest
     }
 
     private Task<TestSilo> StartBuild(string name, string? service, string? build) =>
-        Start(name, configure: options => (options.Service, options.Build, options.LeaseTime) = (service, build, TimeSpan.FromSeconds(9)));
+        Start(name, configure: options =>
+            (options.Service, options.Build, options.LeaseTime) = (service, build, TimeSpan.FromSeconds(9))
+        );
 
     private Task<string[]> PlacesByTheTracker(string type) =>
-        Task.WhenAll(Keys.Select(async key => (await Tracker.FindAsync(type, key)).Silos.Single(silo => silo.SiloId != "other").SiloId));
+        Task.WhenAll(
+            Keys.Select(async key =>
+                (await Tracker.FindAsync(type, key)).Silos.Single(silo => silo.SiloId != "other").SiloId
+            )
+        );
 }

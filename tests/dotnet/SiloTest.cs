@@ -26,42 +26,56 @@ public abstract class SiloTest : TrackerTest
         await base.DisposeAsync();
     }
 
-    protected Task<TestSilo> Start(string name, string version = "1.0.0", Action<QuarkVersionOptions>? configure = null, int interfaceVersion = 1) =>
-        StartHost(name, orleans =>
+    protected Task<TestSilo> Start(
+        string name,
+        string version = "1.0.0",
+        Action<QuarkVersionOptions>? configure = null,
+        int interfaceVersion = 1
+    ) => StartHost(name, orleans =>
         {
             orleans.UseQuarkVersions(Tracker.Address, options =>
             {
-                (options.Version, options.StopGrace, options.CallTimeout) = (version, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1));
+                (options.Version, options.StopGrace, options.CallTimeout) = (
+                    version,
+                    TimeSpan.FromMilliseconds(1),
+                    TimeSpan.FromMinutes(1)
+                );
                 configure?.Invoke(options);
             });
             SetInterfaceVersion(orleans.Services, typeof(IProbe), interfaceVersion);
             Configure(orleans, version);
         });
 
-    /// <summary>Starts a silo, and waits until all silos know each other. <paramref name="setUp"/> must add the package.</summary>
+    /// <summary>
+    /// Starts a silo, and waits until all silos know each other. <paramref name="setUp"/> must add the package.
+    /// </summary>
     protected async Task<TestSilo> StartHost(string name, Action<ISiloBuilder> setUp)
     {
         int port = Places.FreePort();
         primary ??= new IPEndPoint(IPAddress.Loopback, port);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.UseOrleans(orleans => setUp(orleans
-            .UseLocalhostClustering(port, gatewayPort: 0, primary)
-            .Configure<SiloOptions>(options => options.SiloName = name)
-            .AddMemoryGrainStorageAsDefault()
-            .AddPlacementDirector<OwnPlacement, OwnDirector>()));
+        builder.UseOrleans(orleans =>
+            setUp(
+                orleans
+                    .UseLocalhostClustering(port, gatewayPort: 0, primary)
+                    .Configure<SiloOptions>(options => options.SiloName = name)
+                    .AddMemoryGrainStorageAsDefault()
+                    .AddPlacementDirector<OwnPlacement, OwnDirector>()
+            )
+        );
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>().AddSingleton<ParcelCheck>();
 
         var silo = new TestSilo(builder.Build());
         await silo.Host.StartAsync();
         silos.Add(silo);
-        await Wait.Until(() => silos.All(each => each.Get<IClusterManifestProvider>().Current.Silos.Count == silos.Count));
+        await Wait.Until(() =>
+            silos.All(each => each.Get<IClusterManifestProvider>().Current.Silos.Count == silos.Count)
+        );
         return silo;
     }
 
     /// <summary>Adds what the silos of one class of tests need.</summary>
-    protected virtual void Configure(ISiloBuilder silo, string version)
-    {
-    }
+    protected virtual void Configure(ISiloBuilder silo, string version) { }
 
     /// <summary>Runs qvtctl, and waits until all silos know of the change.</summary>
     protected async Task Operate(string words)
@@ -76,7 +90,11 @@ public abstract class SiloTest : TrackerTest
 
     private sealed class InterfaceVersion(Type versioned, int version) : IGrainInterfacePropertiesProvider
     {
-        public void Populate(Type interfaceType, GrainInterfaceType grainInterfaceType, Dictionary<string, string> properties)
+        public void Populate(
+            Type interfaceType,
+            GrainInterfaceType grainInterfaceType,
+            Dictionary<string, string> properties
+        )
         {
             if (interfaceType == versioned)
             {
@@ -102,7 +120,9 @@ public sealed class TestSilo : IAsyncDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        listener.SetMeasurementEventCallback<long>((_, _, tags, _) => outcomes.Add(tags.ToArray().ToDictionary()["outcome"]));
+        listener.SetMeasurementEventCallback<long>(
+            (_, _, tags, _) => outcomes.Add(tags.ToArray().ToDictionary()["outcome"])
+        );
         listener.Start();
     }
 
@@ -110,18 +130,21 @@ public sealed class TestSilo : IAsyncDisposable
 
     public Script Script => Get<Script>();
 
-    public T Get<T>() where T : notnull => Host.Services.GetRequiredService<T>();
+    public T Get<T>()
+        where T : notnull => Host.Services.GetRequiredService<T>();
 
     public int Moves(string outcome) => outcomes.Count(outcome.Equals);
 
     public IProbe Grain(string type, string key) => Get<IGrainFactory>().GetGrain<IProbe>(GrainId.Create(type, key));
 
-    public Task<(string Silo, int Calls)[]> Ask(string type, IEnumerable<string> keys) => Task.WhenAll(keys.Select(key => Grain(type, key).Ask()));
+    public Task<(string Silo, int Calls)[]> Ask(string type, IEnumerable<string> keys) =>
+        Task.WhenAll(keys.Select(key => Grain(type, key).Ask()));
 
     public async ValueTask DisposeAsync()
     {
         listener.Dispose();
-        await Host.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Host.StopAsync(new CancellationToken(canceled: true))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ((IAsyncDisposable)Host).DisposeAsync();
     }
 }

@@ -7,7 +7,9 @@ public interface INumber : IGrainWithStringKey
     Task<(string Silo, int Number)> Read();
 }
 
-public sealed class InjectedGrain([PersistentState("number")] IPersistentState<Bookings> stored, ILocalSiloDetails silo) : Grain, INumber
+public sealed class InjectedGrain([PersistentState("number")] IPersistentState<Bookings> stored, ILocalSiloDetails silo)
+    : Grain,
+        INumber
 {
     public Task Set(int number, bool save)
     {
@@ -29,7 +31,9 @@ public sealed class InheritedGrain(ILocalSiloDetails silo) : Grain<Bookings>, IN
     public Task<(string, int)> Read() => Task.FromResult((silo.Name, State.Count));
 }
 
-/// <summary>Each grain has the number 2 only in memory. So its number shows whether its state came with it or from storage.</summary>
+/// <summary>
+/// Each grain has the number 2 only in memory. So its number shows whether its state came with it or from storage.
+/// </summary>
 public sealed class StateTests : SiloTest
 {
     private static readonly string[] Types = ["injected", "inherited"];
@@ -62,7 +66,8 @@ public sealed class StateTests : SiloTest
         Assert.Equal([("b", 1), ("b", 0), ("b", 1), ("b", 0)], await ReadNumbers(a));
     }
 
-    private static INumber Number(TestSilo silo, string type, string key) => silo.Get<IGrainFactory>().GetGrain<INumber>(GrainId.Create(type, key));
+    private static INumber Number(TestSilo silo, string type, string key) =>
+        silo.Get<IGrainFactory>().GetGrain<INumber>(GrainId.Create(type, key));
 
     private static async Task SetNumbers(TestSilo silo)
     {
@@ -75,5 +80,9 @@ public sealed class StateTests : SiloTest
     }
 
     private static Task<(string Silo, int Number)[]> ReadNumbers(TestSilo silo) =>
-        Task.WhenAll(Types.SelectMany(type => new[] { Number(silo, type, "saved").Read(), Number(silo, type, "never saved").Read() }));
+        Task.WhenAll(
+            Types.SelectMany(type =>
+                new[] { Number(silo, type, "saved").Read(), Number(silo, type, "never saved").Read() }
+            )
+        );
 }

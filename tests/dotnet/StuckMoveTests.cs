@@ -21,7 +21,9 @@ public sealed class StuckMoveTests : SiloTest
         await Wait.Until(async () => await HoldOf(hangsOn) == "grains of plain hang in a move or in their activation");
         await Qvtctl("rollout approve plain");
         // The old silo waits until the grain has started on the new one, so it holds the step in both cases.
-        await Wait.Until(async () => (await Qvtctl("rollout status plain")).Contains("\"a\" holds the step: grains of plain"));
+        await Wait.Until(async () =>
+            (await Qvtctl("rollout status plain")).Contains("\"a\" holds the step: grains of plain")
+        );
         gate.SetResult();
         await Wait.Until(async () => (await RolloutOf("plain")).Rollout.State == RolloutState.Completed);
     }
@@ -44,7 +46,9 @@ public sealed class StuckMoveTests : SiloTest
     public async Task TheHoldOutlastsAnActivationThatHung()
     {
         await Start("a");
-        TestSilo b = await Start("b", "2.0.0", options => (options.MoveTimeout, options.HangTime) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)));
+        TestSilo b = await Start("b", "2.0.0", options =>
+            (options.MoveTimeout, options.HangTime) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1))
+        );
         await Operate("rollout start plain 2.0.0 --steps 100%:approval");
         b.Script.OnActivate = _ => gate.Task;
         Task call = b.Grain("plain", "new").Ask();

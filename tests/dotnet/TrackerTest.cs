@@ -21,34 +21,56 @@ public abstract class TrackerTest : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    protected static SiloInfo Describe(string id, string version = "1.0.0", int leaseSeconds = 600) => new()
-    {
-        SiloId = id,
-        Address = $"{id}.invalid",
-        Port = 11111,
-        LeaseTtl = new Duration { Seconds = leaseSeconds },
-        ActorTypeVersions = { ["Order"] = new() { Version = version } },
-    };
+    protected static SiloInfo Describe(string id, string version = "1.0.0", int leaseSeconds = 600) =>
+        new()
+        {
+            SiloId = id,
+            Address = $"{id}.invalid",
+            Port = 11111,
+            LeaseTtl = new Duration { Seconds = leaseSeconds },
+            ActorTypeVersions = { ["Order"] = new() { Version = version } },
+        };
 
     protected Task<string> Qvtctl(string words) => Tracker.ControlAsync(words);
 
     protected Task StatusShows(string rollout, string text) =>
         Wait.Until(async () => (await Qvtctl($"rollout status {rollout}")).Contains(text), text);
 
-    protected Task Register(SiloInfo silo) => Client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(new() { Silo = silo }, call.WithWaitForReady()));
+    protected Task Register(SiloInfo silo) =>
+        Client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(new() { Silo = silo }, call.WithWaitForReady()));
 
     protected async Task<SiloInfo?> RecordOf(string id) =>
-        (await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call.WithWaitForReady()))).Silos.SingleOrDefault(silo => silo.SiloId == id);
+        (
+            await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call.WithWaitForReady()))
+        ).Silos.SingleOrDefault(silo => silo.SiloId == id);
 
-    protected Task<GetRolloutResponse> RolloutOf(string type) => Client.CallAsync((tracker, call) => tracker.GetRolloutAsync(new() { ActorType = type }, call));
+    protected Task<GetRolloutResponse> RolloutOf(string type) =>
+        Client.CallAsync((tracker, call) => tracker.GetRolloutAsync(new() { ActorType = type }, call));
 
-    protected async Task<Drain?> DrainOf(string id) => (await Client.CallAsync((tracker, call) => tracker.GetDrainAsync(new() { SiloId = id }, call))).Drain;
+    protected async Task<Drain?> DrainOf(string id) =>
+        (await Client.CallAsync((tracker, call) => tracker.GetDrainAsync(new() { SiloId = id }, call))).Drain;
 
     protected async Task<(string Certificate, string Key)> MakeCertificate(string name)
     {
         string path = $"{Tracker.Folder}/{name}";
-        await Child.RunAsync("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", $"/CN={name}",
-            "-addext", $"subjectAltName=DNS:{name}", "-keyout", $"{path}.key", "-out", $"{path}.pem");
+        await Child.RunAsync(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-noenc",
+            "-subj",
+            $"/CN={name}",
+            "-addext",
+            $"subjectAltName=DNS:{name}",
+            "-keyout",
+            $"{path}.key",
+            "-out",
+            $"{path}.pem"
+        );
         return ($"{path}.pem", $"{path}.key");
     }
 
@@ -56,6 +78,8 @@ public abstract class TrackerTest : IAsyncLifetime
     protected async Task<ClusterSnapshot> CatchUp(ClusterWatch watch)
     {
         Position now = (await Tracker.FindAsync("Order")).Position;
-        return await watch.WaitAsync(seen => seen.Position.StoreId == now.StoreId && seen.Position.Revision >= now.Revision).WaitAsync(Wait.Patience);
+        return await watch
+            .WaitAsync(seen => seen.Position.StoreId == now.StoreId && seen.Position.Revision >= now.Revision)
+            .WaitAsync(Wait.Patience);
     }
 }

@@ -32,7 +32,10 @@ public sealed class TroubleTests(ITestOutputHelper output)
         cluster.KillSilo(victim);
         await Shift(cluster, "rollout advance counter", 100);
         Figures figures = await cluster.FinishAsync();
-        Assert.Equal((0, 0, itsGrains, 0), (figures.WrongBuild, figures.StoredLost, figures.MemoryLost, figures.Doubled));
+        Assert.Equal(
+            (0, 0, itsGrains, 0),
+            (figures.WrongBuild, figures.StoredLost, figures.MemoryLost, figures.Doubled)
+        );
     }
 
     [Fact]
@@ -55,7 +58,13 @@ public sealed class TroubleTests(ITestOutputHelper output)
         await cluster.StartSiloAsync("old-2", build: 1, withPackage: false);
         await cluster.Load.AllArrivedAsync();
         await Shift(cluster, "rollout rollback counter", 0);
-        Assert.Equal(new Figures(0, before.Failed, 0, 0, before.MemoryLost, 0), await cluster.FinishAsync() with { Calls = 0 });
+        Assert.Equal(
+            new Figures(0, before.Failed, 0, 0, before.MemoryLost, 0),
+            await cluster.FinishAsync() with
+            {
+                Calls = 0,
+            }
+        );
     }
 
     private static async Task StartRollout(Cluster cluster)

@@ -19,9 +19,22 @@ public abstract class TwoTrackersTest : TrackerTest
 
     public override async Task InitializeAsync()
     {
-        redis = new Child("redis-server", "--bind", "127.0.0.1", "--port", $"{redisPort}", "--save", "", "--dir", Tracker.Folder);
+        redis = new Child(
+            "redis-server",
+            "--bind",
+            "127.0.0.1",
+            "--port",
+            $"{redisPort}",
+            "--save",
+            "",
+            "--dir",
+            Tracker.Folder
+        );
         await redis.SaysAsync("Ready to accept");
-        await Task.WhenAll(Tracker.StartAsync($"redis://{Link.Address}"), Other.StartAsync($"redis://{OtherLink.Address}"));
+        await Task.WhenAll(
+            Tracker.StartAsync($"redis://{Link.Address}"),
+            Other.StartAsync($"redis://{OtherLink.Address}")
+        );
         await Register(Describe("first"));
         await Wait.Until(async () => (await Other.FindAsync("Order")).Silos.Count == 1);
     }

@@ -69,8 +69,11 @@ public sealed class UnreadableRequestTests : CountingTest
     public async Task ASiloThatCannotListenWarns()
     {
         Type connection = Type.GetType("Orleans.Runtime.Messaging.Connection, Orleans.Core", throwOnError: true)!;
-        setUpLogs = silo => silo.Services.AddSingleton(
-            typeof(ILogger<>).MakeGenericType(connection), typeof(NullLogger<>).MakeGenericType(connection));
+        setUpLogs = silo =>
+            silo.Services.AddSingleton(
+                typeof(ILogger<>).MakeGenericType(connection),
+                typeof(NullLogger<>).MakeGenericType(connection)
+            );
         await Start("a");
         await Operate(Rollout);
 

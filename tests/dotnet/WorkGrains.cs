@@ -39,12 +39,13 @@ public sealed class BusyGrain : Probe, IBusy
     private IListener? listener;
     private int ticks;
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken) => this.GetPrimaryKeyString() switch
-    {
-        "ticks-from-start" => SetTimer(TimeSpan.FromHours(1), TimeSpan.FromHours(1)),
-        "armed-by-call" => SetTimer(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan),
-        _ => Task.CompletedTask,
-    };
+    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
+        this.GetPrimaryKeyString() switch
+        {
+            "ticks-from-start" => SetTimer(TimeSpan.FromHours(1), TimeSpan.FromHours(1)),
+            "armed-by-call" => SetTimer(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan),
+            _ => Task.CompletedTask,
+        };
 
     public Task SetTimer(TimeSpan dueTime, TimeSpan period)
     {
@@ -60,7 +61,8 @@ public sealed class BusyGrain : Probe, IBusy
     }
 
 #pragma warning disable CS0618 // Many applications still use it.
-    public Task StartObsoleteTimer() => Task.FromResult(RegisterTimer(_ => Task.CompletedTask, this, TimeSpan.FromHours(1), TimeSpan.FromHours(1)));
+    public Task StartObsoleteTimer() =>
+        Task.FromResult(RegisterTimer(_ => Task.CompletedTask, this, TimeSpan.FromHours(1), TimeSpan.FromHours(1)));
 #pragma warning restore CS0618
 
     public Task<int> Ticks() => Task.FromResult(ticks);
@@ -78,7 +80,8 @@ public sealed class BusyGrain : Probe, IBusy
         }
     }
 
-    public Task CallPartner() => GrainFactory.GetGrain<IProbe>(GrainId.Create("random", this.GetPrimaryKeyString())).Ask();
+    public Task CallPartner() =>
+        GrainFactory.GetGrain<IProbe>(GrainId.Create("random", this.GetPrimaryKeyString())).Ask();
 }
 
 public interface IAccount : IProbe
@@ -105,7 +108,10 @@ public sealed class Balance
 [PreferLocalPlacement]
 public sealed class AccountGrain([TransactionalState("balance")] ITransactionalState<Balance> balance) : Probe, IAccount
 {
-    public Task<int> Add(int amount) => amount == 0 ? balance.PerformRead(state => state.Amount) : balance.PerformUpdate(state => state.Amount += amount);
+    public Task<int> Add(int amount) =>
+        amount == 0
+            ? balance.PerformRead(state => state.Amount)
+            : balance.PerformUpdate(state => state.Amount += amount);
 }
 
 [StatelessWorker]

@@ -8,11 +8,17 @@ public sealed record Offer(SiloInfo Silo, ActorVersion Version)
     /// <summary>Null if the silo belongs to no service.</summary>
     public ServiceBuild? Build { get; init; }
 
-    /// <summary>Whether the type's current version, target and rolled back versions apply to the silo. They do unless it names a service.</summary>
+    /// <summary>
+    /// Whether the type's current version, target and rolled back versions apply to the silo.
+    /// They do unless it names a service.
+    /// </summary>
     public bool FollowsType => Build is null or { Record.Unnamed: true };
 }
 
-/// <summary>What a snapshot knows of one actor type. The rules are those of common/rules/placement.c for a find without a version.</summary>
+/// <summary>
+/// What a snapshot knows of one actor type.
+/// The rules are those of common/rules/placement.c for a find without a version.
+/// </summary>
 public sealed class ActorTypeView
 {
     // The state has this in place of a rollout's number while the current version overflows.
@@ -33,10 +39,28 @@ public sealed class ActorTypeView
         Target = Rollout > 0 ? ActorVersion.Parse(state.TargetVersion) : null;
         Overflow = state.Rollout != Rollout ? ActorVersion.Parse(state.TargetVersion) : null;
         rolledBack = [.. state.RolledBackVersions.Select(ActorVersion.Parse)];
-        eligible = [.. snapshot.Silos.Where(IsEligible).OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
-            .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version)) { Build = snapshot.BuildOf(silo) })
-            .Where(offer => offer.Build is not { Record.LacksStates: true } || offer.Silo.ActorTypeVersions[name].StateSchema is null)];
-        Builds = [.. eligible.Where(offer => !offer.Silo.Suspect).Select(offer => offer.Build).OfType<ServiceBuild>().Distinct()];
+        eligible =
+        [
+            .. snapshot
+                .Silos.Where(IsEligible)
+                .OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
+                .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version))
+                {
+                    Build = snapshot.BuildOf(silo),
+                })
+                .Where(offer =>
+                    offer.Build is not { Record.LacksStates: true }
+                    || offer.Silo.ActorTypeVersions[name].StateSchema is null
+                ),
+        ];
+        Builds =
+        [
+            .. eligible
+                .Where(offer => !offer.Silo.Suspect)
+                .Select(offer => offer.Build)
+                .OfType<ServiceBuild>()
+                .Distinct(),
+        ];
     }
 
     /// <summary>The order in which versions and builds stand in for the one that an actor belongs to.</summary>
@@ -55,7 +79,10 @@ public sealed class ActorTypeView
     /// <summary>The target of the open rollout. Null if none is open.</summary>
     public ActorVersion? Target { get; }
 
-    /// <summary>The version that takes a share of the actors because the current version has too few silos. Null if there is none.</summary>
+    /// <summary>
+    /// The version that takes a share of the actors because the current version has too few silos.
+    /// Null if there is none.
+    /// </summary>
     public ActorVersion? Overflow { get; }
 
     /// <summary>The number of the open rollout, or 0.</summary>
@@ -65,20 +92,28 @@ public sealed class ActorTypeView
     public IReadOnlyList<ServiceBuild> Builds { get; }
 
     /// <summary>Whether the version was rolled back, and no rollout has brought it back since.</summary>
-    public bool IsRolledBack(ActorVersion version) => version != Current && version != Target && rolledBack.Contains(version);
+    public bool IsRolledBack(ActorVersion version) =>
+        version != Current && version != Target && rolledBack.Contains(version);
 
-    /// <summary>The version that the actor belongs to, among silos without a service. Null if the type never had a rollout, or if the id is empty.</summary>
+    /// <summary>
+    /// The version that the actor belongs to, among silos without a service.
+    /// Null if the type never had a rollout, or if the id is empty.
+    /// </summary>
     public ActorVersion? VersionOf(string actorId)
     {
         if (actorId.Length == 0)
         {
             return null;
         }
-        bool isTaken = state.Rollout > 0 && RolloutSlots.Takes(state.Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
+        bool isTaken =
+            state.Rollout > 0
+            && RolloutSlots.Takes(state.Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
         return isTaken ? Target ?? Overflow : Current;
     }
 
-    /// <summary>The silos that the tracker offers for this actor to a caller who names no version, in the order of their ids.</summary>
+    /// <summary>
+    /// The silos that the tracker offers for this actor to a caller who names no version, in the order of their ids.
+    /// </summary>
     /// <remarks>It ignores homes. Ask the tracker for the holder of a homed actor.</remarks>
     /// <param name="actorId">In a rollout or an overflow, it decides the version and the build. May be empty.</param>
     /// <param name="among">Answers as if only these silos existed.</param>
@@ -87,8 +122,8 @@ public sealed class ActorTypeView
 
     /// <summary>Those silos of <see cref="Find"/> that may get a new activation.</summary>
     /// <remarks>
-    /// If no silo has the actor's version, a find may offer several other versions. This keeps the first kind that has a silo: the
-    /// current version, the target of the open rollout, other versions, versions that were rolled back.
+    /// If no silo has the actor's version, a find may offer several other versions. This keeps the first kind that has
+    /// a silo: the current version, the target of the open rollout, other versions, versions that were rolled back.
     /// </remarks>
     public IReadOnlyList<Offer> FindBest(string actorId = "", Func<SiloInfo, bool>? among = null) =>
         Choose(actorId, among, onlyFirstTurn: true);
@@ -110,16 +145,24 @@ public sealed class ActorTypeView
         }
         Turn best = selector == Selector.Latest || wanted is not null ? Turn.Current : Turn.Any;
         Turn? first = offers.Min(offer => (Turn?)TurnOf(offer, best, hasActor: actorId.Length > 0));
-        Offer[] firstOffers = Array.FindAll(offers, offer => TurnOf(offer, best, hasActor: actorId.Length > 0) == first);
+        Offer[] firstOffers = Array.FindAll(offers, offer =>
+            TurnOf(offer, best, hasActor: actorId.Length > 0) == first
+        );
         if (!selects)
         {
             return firstOffers;
         }
-        ActorVersion? selected = selector == Selector.Latest ? firstOffers.Max(offer => offer.Version) : firstOffers.Min(offer => offer.Version);
+        ActorVersion? selected =
+            selector == Selector.Latest
+                ? firstOffers.Max(offer => offer.Version)
+                : firstOffers.Min(offer => offer.Version);
         return Array.FindAll(onlyFirstTurn ? firstOffers : offers, offer => offer.Version == selected);
     }
 
-    /// <summary>Keeps the best build of each service, and all silos without a service. An unproven build that lacks the slot is the last resort.</summary>
+    /// <summary>
+    /// Keeps the best build of each service, and all silos without a service.
+    /// An unproven build that lacks the slot is the last resort.
+    /// </summary>
     private Offer[] KeepBestBuilds(Offer[] offers, string actorId)
     {
         ServiceBuild[] builds = [.. offers.Select(offer => offer.Build).OfType<ServiceBuild>().Distinct()];
@@ -130,7 +173,9 @@ public sealed class ActorTypeView
         int? slot = actorId.Length > 0 ? RolloutSlots.Slot(state.ActorType, actorId) : null;
         ServiceBuild[] worse = Array.FindAll(builds, build => builds.Any(other => other.IsBetterThan(build, slot)));
         Offer[] best = Array.FindAll(offers, offer => !worse.Contains(offer.Build));
-        return Prefer(best, offer => offer.Build is null or { Record.Standing: Standing.Proven } || offer.Build.Has(slot));
+        return Prefer(best, offer =>
+            offer.Build is null or { Record.Standing: Standing.Proven } || offer.Build.Has(slot)
+        );
     }
 
     private Turn TurnOf(Offer offer, Turn best, bool hasActor)

@@ -15,13 +15,17 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
         this.preRelease = preRelease;
     }
 
-    [GeneratedRegex(@"^[vV]?(?<part>[0-9]+)(?:\.(?<part>[0-9]+)){0,3}(?:-(?<pre>[0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?\z")]
+    [GeneratedRegex(
+        @"^[vV]?(?<part>[0-9]+)(?:\.(?<part>[0-9]+)){0,3}(?:-(?<pre>[0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?\z"
+    )]
     private static partial Regex Form();
 
     /// <summary>Reads a version.</summary>
     /// <exception cref="FormatException">The text is no version.</exception>
     public static ActorVersion Parse(string text) =>
-        TryParse(text, out ActorVersion? version) ? version : throw new FormatException($"\"{text}\" is no version such as 2.1.0");
+        TryParse(text, out ActorVersion? version)
+            ? version
+            : throw new FormatException($"\"{text}\" is no version such as 2.1.0");
 
     /// <summary>Reads every version that the tracker accepts. The tracker is stricter about pre-releases.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out ActorVersion? version)
@@ -29,7 +33,11 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
         Match match = Form().Match(text);
         uint[] parts = new uint[4];
         CaptureCollection numbers = match.Groups["part"].Captures;
-        bool fits = match.Success && Enumerable.Range(0, numbers.Count).All(index => uint.TryParse(numbers[index].ValueSpan, out parts[index]));
+        bool fits =
+            match.Success
+            && Enumerable
+                .Range(0, numbers.Count)
+                .All(index => uint.TryParse(numbers[index].ValueSpan, out parts[index]));
         version = fits ? new ActorVersion(parts, match.Groups["pre"].Value) : null;
         return fits;
     }
@@ -52,14 +60,17 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
     }
 
     /// <summary>Three numbers, the fourth unless it is 0, and the pre-release.</summary>
-    public override string ToString() => $"{numbers.Major}.{numbers.Minor}.{numbers.Patch}"
-        + (numbers.Revision > 0 ? $".{numbers.Revision}" : "") + (preRelease.Length > 0 ? $"-{preRelease}" : "");
+    public override string ToString() =>
+        $"{numbers.Major}.{numbers.Minor}.{numbers.Patch}"
+        + (numbers.Revision > 0 ? $".{numbers.Revision}" : "")
+        + (preRelease.Length > 0 ? $"-{preRelease}" : "");
 
-    private static int CompareIdentifiers(string a, string b) => (a.All(char.IsAsciiDigit), b.All(char.IsAsciiDigit)) switch
-    {
-        (true, false) => -1,
-        (false, true) => 1,
-        (true, true) when a.Length != b.Length => a.Length - b.Length,
-        _ => string.CompareOrdinal(a, b),
-    };
+    private static int CompareIdentifiers(string a, string b) =>
+        (a.All(char.IsAsciiDigit), b.All(char.IsAsciiDigit)) switch
+        {
+            (true, false) => -1,
+            (false, true) => 1,
+            (true, true) when a.Length != b.Length => a.Length - b.Length,
+            _ => string.CompareOrdinal(a, b),
+        };
 }

@@ -35,9 +35,12 @@ internal sealed class BearerToken
     }
 
     private static string Read(string file) =>
-        OptionFile.Read(nameof(TrackerOptions.TokenFile), file, path => Check(File.ReadLines(path).FirstOrDefault("").Trim()));
+        OptionFile.Read(nameof(TrackerOptions.TokenFile), file, path =>
+            Check(File.ReadLines(path).FirstOrDefault("").Trim())
+        );
 
-    private static string Check(string text) => text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~')
-        ? text
-        : throw new ArgumentException("Token must be one word of printable ASCII, as `qvtctl token new` prints it");
+    private static string Check(string text) =>
+        text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~')
+            ? text
+            : throw new ArgumentException("Token must be one word of printable ASCII, as `qvtctl token new` prints it");
 }

@@ -6,11 +6,17 @@ using Microsoft.Extensions.Logging;
 namespace Quark.Version.Client;
 
 /// <summary>Sends one call to one tracker after the other, until one answers or the time is over.</summary>
-/// <remarks>The try at a silent tracker stays open while the next tracker is asked, because the tracker may only be slow.</remarks>
+/// <remarks>
+/// The try at a silent tracker stays open while the next tracker is asked, because the tracker may only be slow.
+/// </remarks>
 /// <param name="client">Has the connections.</param>
 /// <param name="send">Makes one try with the given time, and releases the connection.</param>
 /// <param name="patience">After this silence, the round asks the next tracker.</param>
-internal sealed class CallRound<T>(TrackerClient client, Func<Connection, TimeSpan, CancellationToken, Task<T>> send, TimeSpan patience)
+internal sealed class CallRound<T>(
+    TrackerClient client,
+    Func<Connection, TimeSpan, CancellationToken, Task<T>> send,
+    TimeSpan patience
+)
 {
     private readonly long beganAt = Stopwatch.GetTimestamp();
     private readonly List<(Connection Connection, Task<T> Answer)> running = [];
@@ -41,22 +47,26 @@ internal sealed class CallRound<T>(TrackerClient client, Func<Connection, TimeSp
         }
     }
 
-    /// <summary>The caller must learn that its write may have acted. An address where nobody listens tells it least.</summary>
-    private static int Importance(TrackerException error) => error switch
-    {
-        { Reason: "UNCERTAIN" } => 4,
-        { Code: StatusCode.DeadlineExceeded } => 3,
-        { Reason.Length: > 0 } => 2,
-        { InnerException: RpcException { Status.DebugException: SocketException } } => 0,
-        _ => 1,
-    };
+    /// <summary>
+    /// The caller must learn that its write may have acted. An address where nobody listens tells it least.
+    /// </summary>
+    private static int Importance(TrackerException error) =>
+        error switch
+        {
+            { Reason: "UNCERTAIN" } => 4,
+            { Code: StatusCode.DeadlineExceeded } => 3,
+            { Reason.Length: > 0 } => 2,
+            { InnerException: RpcException { Status.DebugException: SocketException } } => 0,
+            _ => 1,
+        };
 
     private async Task<T> FirstAnswerAsync(CancellationToken cancel)
     {
         while (running.Count > 0)
         {
             Task any = running is [var only] ? only.Answer : Task.WhenAny(running.Select(each => each.Answer));
-            await any.WaitAsync(patience, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await any.WaitAsync(patience, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             int ended = running.FindIndex(each => each.Answer.IsCompleted);
             if (ended < 0)
@@ -86,7 +96,10 @@ internal sealed class CallRound<T>(TrackerClient client, Func<Connection, TimeSp
         throw failed.Select(each => each.Error).MaxBy(Importance)!;
     }
 
-    /// <summary>Begins a try on the current connection. If a try has failed there, it does so only with <paramref name="mayRepeat"/>.</summary>
+    /// <summary>
+    /// Begins a try on the current connection.
+    /// If a try has failed there, it does so only with <paramref name="mayRepeat"/>.
+    /// </summary>
     private async Task AskNextAsync(bool mayRepeat, CancellationToken cancel)
     {
         // With less time, a healthy tracker would seem silent.
@@ -107,5 +120,6 @@ internal sealed class CallRound<T>(TrackerClient client, Func<Connection, TimeSp
         Begin(next, cancel);
     }
 
-    private void Begin(Connection connection, CancellationToken cancel) => running.Add((connection, send(connection, TimeLeft, cancel)));
+    private void Begin(Connection connection, CancellationToken cancel) =>
+        running.Add((connection, send(connection, TimeLeft, cancel)));
 }

@@ -13,12 +13,18 @@ internal static partial class Channels
 {
     public static Uri[] ParseEndpoints(TrackerOptions options)
     {
-        string[] texts = options.Endpoints?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+        string[] texts = options.Endpoints?.Split(
+            ',',
+            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+        ) ?? [];
         if (texts.Length == 0)
         {
-            throw new ArgumentException("Endpoints names no tracker; set it or QVT_ENDPOINTS, for example to http://localhost:7070");
+            throw new ArgumentException(
+                "Endpoints names no tracker; set it or QVT_ENDPOINTS, for example to http://localhost:7070"
+            );
         }
-        bool wantsTls = options.Tls || (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
+        bool wantsTls =
+            options.Tls || (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
         return [.. texts.Select(text => ParseAddress(text, wantsTls))];
     }
 
@@ -37,14 +43,20 @@ internal static partial class Channels
             throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");
         }
         Match form = AddressForm().Match(text);
-        string url = form.Groups["bare"].Success ? $"{(wantsTls ? "https" : "http")}://{form.Groups["bare"].Value}" : text;
+        string url = form.Groups["bare"].Success
+            ? $"{(wantsTls ? "https" : "http")}://{form.Groups["bare"].Value}"
+            : text;
         if (!form.Success || !Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Port == 0)
         {
-            throw new ArgumentException($"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT, dns:///HOST:PORT or HOST:PORT");
+            throw new ArgumentException(
+                $"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT, dns:///HOST:PORT or HOST:PORT"
+            );
         }
         if (wantsTls && address.Scheme != Uri.UriSchemeHttps)
         {
-            throw new ArgumentException($"Endpoints has \"{text}\", but an option or a QVT_CLIENT_TLS variable asks for TLS; use https://");
+            throw new ArgumentException(
+                $"Endpoints has \"{text}\", but an option or a QVT_CLIENT_TLS variable asks for TLS; use https://"
+            );
         }
         return address;
     }
@@ -62,13 +74,21 @@ internal static partial class Channels
         var tls = new SslClientAuthenticationOptions();
         if (options.TlsCa is not null)
         {
-            tls.CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            tls.CertificateChainPolicy.CustomTrustStore.AddRange(OptionFile.Read(nameof(options.TlsCa), options.TlsCa, ReadCertificates));
+            tls.CertificateChainPolicy = new()
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
+            tls.CertificateChainPolicy.CustomTrustStore.AddRange(
+                OptionFile.Read(nameof(options.TlsCa), options.TlsCa, ReadCertificates)
+            );
         }
         if (options is { TlsCert: { } certificate, TlsKey: { } key })
         {
             var chain = OptionFile.Read(nameof(options.TlsCert), certificate, ReadCertificates);
-            var own = OptionFile.Read(nameof(options.TlsKey), key, path => X509Certificate2.CreateFromPemFile(certificate, path));
+            var own = OptionFile.Read(nameof(options.TlsKey), key, path =>
+                X509Certificate2.CreateFromPemFile(certificate, path)
+            );
             tls.ClientCertificateContext = SslStreamCertificateContext.Create(own, chain, offline: true);
         }
         return tls;
@@ -82,7 +102,12 @@ internal static partial class Channels
     }
 
     /// <summary>Makes a channel to one address of an endpoint. Requests and TLS use the name of the endpoint.</summary>
-    public static GrpcChannel Open(Uri endpoint, IPAddress ip, SslClientAuthenticationOptions tls, TrackerOptions options)
+    public static GrpcChannel Open(
+        Uri endpoint,
+        IPAddress ip,
+        SslClientAuthenticationOptions tls,
+        TrackerOptions options
+    )
     {
         var sockets = new SocketsHttpHandler
         {
@@ -99,27 +124,38 @@ internal static partial class Channels
         string host = endpoint.HostNameType == UriHostNameType.IPv6 ? endpoint.Host : endpoint.IdnHost;
         string authority = endpoint.IsDefaultPort ? host : $"{host}:{endpoint.Port}";
         var named = new ServerName(options.TlsServerName ?? authority, sockets);
-        return GrpcChannel.ForAddress($"{endpoint.Scheme}://{new IPEndPoint(ip, endpoint.Port)}", new GrpcChannelOptions
-        {
-            HttpHandler = new ProtobufOnly(new ProxyAnswers(named)),
-            DisposeHttpClient = true,
-            MaxReconnectBackoff = TimeSpan.FromSeconds(1),
-            MaxReceiveMessageSize = null, // flags of the tracker limit its messages
-        });
+        return GrpcChannel.ForAddress(
+            $"{endpoint.Scheme}://{new IPEndPoint(ip, endpoint.Port)}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = new ProtobufOnly(new ProxyAnswers(named)),
+                DisposeHttpClient = true,
+                MaxReconnectBackoff = TimeSpan.FromSeconds(1),
+                MaxReceiveMessageSize = null, // flags of the tracker limit its messages
+            }
+        );
     }
 
-    /// <summary>Grpc.Net.Client would read the messages of any codec as protobuf. An answer with only a status has no messages.</summary>
+    /// <summary>
+    /// Grpc.Net.Client would read the messages of any codec as protobuf. An answer with only a status has no messages.
+    /// </summary>
     private sealed class ProtobufOnly(HttpMessageHandler inner) : DelegatingHandler(inner)
     {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
             string type = response.Content.Headers.ContentType?.MediaType?.ToLowerInvariant() ?? "";
-            bool isOtherCodec = type.StartsWith("application/grpc+", StringComparison.Ordinal) && type != "application/grpc+proto";
+            bool isOtherCodec =
+                type.StartsWith("application/grpc+", StringComparison.Ordinal) && type != "application/grpc+proto";
             if (isOtherCodec && response.IsSuccessStatusCode && !response.Headers.Contains("grpc-status"))
             {
                 response.Dispose();
-                throw new RpcException(new Status(StatusCode.Internal, "the server's content-type names another codec than protobuf"));
+                throw new RpcException(
+                    new Status(StatusCode.Internal, "the server's content-type names another codec than protobuf")
+                );
             }
             return response;
         }
@@ -134,7 +170,9 @@ internal static partial class Channels
         private const long Http2Cancel = 8;
 
         protected override async Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             HttpResponseMessage response;
             try
@@ -162,7 +200,10 @@ internal static partial class Channels
     /// <summary>.NET compares the certificate with the Host of the request.</summary>
     private sealed class ServerName(string name, HttpMessageHandler inner) : DelegatingHandler(inner)
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             request.Headers.Host = name;
             return base.SendAsync(request, cancellationToken);

@@ -5,7 +5,10 @@ using Quark.Version.V1;
 
 namespace Quark.Version.Client;
 
-/// <summary>A cluster's records at one position. A snapshot never changes. All threads share its messages, so do not change them.</summary>
+/// <summary>
+/// A cluster's records at one position. A snapshot never changes.
+/// All threads share its messages, so do not change them.
+/// </summary>
 public sealed class ClusterSnapshot
 {
     // The record of a silo outlasts many snapshots, and may have a thousand types.
@@ -32,22 +35,38 @@ public sealed class ClusterSnapshot
     public SiloInfo? Silo(string siloId) => Get(RecordKind.Silo, siloId)?.Silo;
 
     /// <summary>The silos and the rollout of an actor type. An unknown type has no silos.</summary>
-    public ActorTypeView ActorType(string name) => views.GetOrAdd(name, static (name, self) => self.MakeView(name), this);
+    public ActorTypeView ActorType(string name) =>
+        views.GetOrAdd(name, static (name, self) => self.MakeView(name), this);
 
     /// <summary>The service with this name, or null.</summary>
     public Service? Service(string name) => Get(RecordKind.Service, name)?.Service;
 
-    /// <summary>The build of a silo. Null if the silo belongs to no service. Silos of one build get the same object.</summary>
-    public ServiceBuild? BuildOf(SiloInfo silo) => builds.GetOrAdd(
-        (silo.Service, BuildKeys.GetValue(silo, static silo => new(ServiceBuild.KeyOf(silo))).Value), static (build, self) => self.MakeBuild(build.Service, build.Key), this);
+    /// <summary>
+    /// The build of a silo. Null if the silo belongs to no service. Silos of one build get the same object.
+    /// </summary>
+    public ServiceBuild? BuildOf(SiloInfo silo) =>
+        builds.GetOrAdd(
+            (silo.Service, BuildKeys.GetValue(silo, static silo => new(ServiceBuild.KeyOf(silo))).Value),
+            static (build, self) => self.MakeBuild(build.Service, build.Key),
+            this
+        );
 
     // A service may list the silos that ran before it had its name as one of its builds.
-    private ServiceBuild? MakeBuild(string name, ulong key) => (name.Length > 0 ? Service(name) : Records.Values.Select(record => record.Service)
-        .Where(service => service?.Builds.Any(build => build.Unnamed && build.Key == key) == true).MinBy(service => service.Name, StringComparer.Ordinal)) is { } found
-        ? new ServiceBuild(found, key)
-        : null;
+    private ServiceBuild? MakeBuild(string name, ulong key) =>
+        (
+            name.Length > 0
+                ? Service(name)
+                : Records
+                    .Values.Select(record => record.Service)
+                    .Where(service => service?.Builds.Any(build => build.Unnamed && build.Key == key) == true)
+                    .MinBy(service => service.Name, StringComparer.Ordinal)
+        )
+            is { } found
+            ? new ServiceBuild(found, key)
+            : null;
 
-    private ActorTypeView MakeView(string name) => new(name, Get(RecordKind.ActorType, name)?.ActorType, SelectorOf(name) ?? SelectorOf("") ?? Selector.All, this);
+    private ActorTypeView MakeView(string name) =>
+        new(name, Get(RecordKind.ActorType, name)?.ActorType, SelectorOf(name) ?? SelectorOf("") ?? Selector.All, this);
 
     private Selector? SelectorOf(string policy) =>
         Get(RecordKind.Policy, policy)?.Policy.Selector is { } selector and not Selector.Unspecified ? selector : null;

@@ -8,8 +8,9 @@ using Event = Quark.Version.V1.WatchResponse.EventOneofCase;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped. It leaves a tracker that
-/// is silent or cut from its store. It also repeats the client's newest questions, so that releases keep the silos that these need.
+/// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped.
+/// It leaves a tracker that is silent or cut from its store.
+/// It also repeats the client's newest questions, so that releases keep the silos that these need.
 /// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
@@ -44,14 +45,14 @@ public sealed class ClusterWatch : IAsyncDisposable
     /// The tracker takes from it which versions are in use.
     /// </param>
     public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand = null)
-        : this(client, demand, repeatsDemand: true)
-    {
-    }
+        : this(client, demand, repeatsDemand: true) { }
 
     /// <summary>Begins to watch.</summary>
     /// <param name="client">Says which cluster.</param>
     /// <param name="demand">Returns which versions this process needed since it was last asked.</param>
-    /// <param name="repeatsDemand">Whether the process may need these versions again at any time. The watch then repeats them as idle questions.</param>
+    /// <param name="repeatsDemand">
+    /// Whether the process may need these versions again at any time. The watch then repeats them as idle questions.
+    /// </param>
     public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand, bool repeatsDemand)
     {
         this.repeatsDemand = repeatsDemand;
@@ -61,7 +62,9 @@ public sealed class ClusterWatch : IAsyncDisposable
         watching = Task.Run(KeepWatchingAsync);
     }
 
-    /// <summary>The newest snapshot, or null before the first one. It stays while no tracker answers or reaches its store.</summary>
+    /// <summary>
+    /// The newest snapshot, or null before the first one. It stays while no tracker answers or reaches its store.
+    /// </summary>
     public ClusterSnapshot? Snapshot => snapshot;
 
     /// <summary>Whether a tracker delivers changes now. If not, the snapshot may be old.</summary>
@@ -69,7 +72,10 @@ public sealed class ClusterWatch : IAsyncDisposable
 
     /// <summary>Waits until the newest snapshot meets the condition, and returns it.</summary>
     /// <exception cref="TrackerException">There is no snapshot yet, and the tracker refuses the watch.</exception>
-    public async Task<ClusterSnapshot> WaitAsync(Func<ClusterSnapshot, bool> condition, CancellationToken cancel = default)
+    public async Task<ClusterSnapshot> WaitAsync(
+        Func<ClusterSnapshot, bool> condition,
+        CancellationToken cancel = default
+    )
     {
         while (true)
         {
@@ -110,7 +116,8 @@ public sealed class ClusterWatch : IAsyncDisposable
                 Announce();
                 if (!stop.IsCancellationRequested)
                 {
-                    await Task.Delay(retry.Failed(error), stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await Task.Delay(retry.Failed(error), stop.Token)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
         }
@@ -128,9 +135,18 @@ public sealed class ClusterWatch : IAsyncDisposable
         using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
         walk = null;
         long? repeatedAt = null;
-        // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those records.
+        // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those
+        // records.
         RecordKind[] kinds = [RecordKind.ActorType, RecordKind.Homes, RecordKind.Service];
-        await SendAsync(new() { Cluster = client.Cluster, ResumeAfter = position, RecordKinds = { kinds }, AnswersFinds = true });
+        await SendAsync(
+            new()
+            {
+                Cluster = client.Cluster,
+                ResumeAfter = position,
+                RecordKinds = { kinds },
+                AnswersFinds = true,
+            }
+        );
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);
@@ -193,7 +209,9 @@ public sealed class ClusterWatch : IAsyncDisposable
         {
             walk = ImmutableDictionary.CreateBuilder<(RecordKind, string), Record>();
         }
-        var records = walk ?? snapshot?.Records.ToBuilder() ?? throw new InvalidDataException("The watch began without a walk");
+        var records = walk
+            ?? snapshot?.Records.ToBuilder()
+            ?? throw new InvalidDataException("The watch began without a walk");
         foreach (Record put in message.Record is { } record ? [record] : message.Change?.Puts ?? [])
         {
             records[(put.Kind, put.Key)] = put;
@@ -209,5 +227,6 @@ public sealed class ClusterWatch : IAsyncDisposable
         }
     }
 
-    private void Announce() => Interlocked.Exchange(ref changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    private void Announce() =>
+        Interlocked.Exchange(ref changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

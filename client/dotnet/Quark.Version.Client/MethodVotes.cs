@@ -10,8 +10,8 @@ internal sealed record NamedCall(string Method, int Slot);
 internal readonly record struct Answer(bool Failed, CallTiming Timing, double Milliseconds, int? Bucket);
 
 /// <summary>
-/// Counts a silo's calls by method, and keeps each slot's first answer as its vote. The limits are for all types together.
-/// The rules are those of client/lib/core/method_counts.c. Lock the object to call its methods.
+/// Counts a silo's calls by method, and keeps each slot's first answer as its vote. The limits are for all types
+/// together. The rules are those of client/lib/core/method_counts.c. Lock the object to call its methods.
 /// </summary>
 internal sealed class MethodVotes
 {
@@ -23,14 +23,21 @@ internal sealed class MethodVotes
     private uint misses;
 
     /// <summary>
-    /// A tracker up to 0.5.0 ignores the times of first answers. So they go to it as the votes of a method of their own, if there is room.
+    /// A tracker up to 0.5.0 ignores the times of first answers.
+    /// So they go to it as the votes of a method of their own, if there is room.
     /// </summary>
     public static void AddFirstAnswersAsMethods(CallCount[] reports)
     {
         int room = Places - reports.Sum(report => report.Methods.Count);
         foreach (CallCount report in reports)
         {
-            EndpointCalls[] added = [.. report.Methods.Select(FirstAnswersOf).Where(method => method.Votes.Count > 0 && IsValid(method.Endpoint)).Take(room)];
+            EndpointCalls[] added =
+            [
+                .. report
+                    .Methods.Select(FirstAnswersOf)
+                    .Where(method => method.Votes.Count > 0 && IsValid(method.Endpoint))
+                    .Take(room),
+            ];
             report.Methods.Add(added);
             room -= added.Length;
         }
@@ -49,18 +56,32 @@ internal sealed class MethodVotes
     /// <summary>Moves the methods of the report's type into the report, and frees their places.</summary>
     public void MoveTo(CallCount report)
     {
-        report.Methods.Add(methods.Where(method => method.ActorType == report.ActorType).Select(method => method.Report));
+        report.Methods.Add(
+            methods.Where(method => method.ActorType == report.ActorType).Select(method => method.Report)
+        );
         methods.RemoveAll(method => method.ActorType == report.ActorType);
     }
 
-    private static EndpointCalls FirstAnswersOf(EndpointCalls method) => new()
-    {
-        Endpoint = $"{method.Endpoint} (first)",
-        Votes = { method.Votes.Where(vote => vote.FirstTimeMs > 0).Select(vote => new Vote { Slot = vote.Slot, Kind = VoteKind.Good, TimeMs = vote.FirstTimeMs }) },
-    };
+    private static EndpointCalls FirstAnswersOf(EndpointCalls method) =>
+        new()
+        {
+            Endpoint = $"{method.Endpoint} (first)",
+            Votes =
+            {
+                method
+                    .Votes.Where(vote => vote.FirstTimeMs > 0)
+                    .Select(vote => new Vote
+                    {
+                        Slot = vote.Slot,
+                        Kind = VoteKind.Good,
+                        TimeMs = vote.FirstTimeMs,
+                    }),
+            },
+        };
 
     private static bool IsValid(string name) =>
-        Encoding.UTF8.GetByteCount(name) is > 0 and <= MostNameBytes && !name.Any(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029');
+        Encoding.UTF8.GetByteCount(name) is > 0 and <= MostNameBytes
+        && !name.Any(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029');
 
     private Method? Find(string actorType, string name)
     {
@@ -116,7 +137,10 @@ internal sealed class MethodVotes
             Report.LatencyBuckets[bucket]++;
         }
 
-        /// <summary>The slot's first answer decides the kind of its vote. A later answer of that kind adds a time that the vote still lacks.</summary>
+        /// <summary>
+        /// The slot's first answer decides the kind of its vote.
+        /// A later answer of that kind adds a time that the vote still lacks.
+        /// </summary>
         public void Vote(int slot, Answer answer)
         {
             VoteKind kind = answer.Failed ? VoteKind.Failed : VoteKind.Good;

@@ -5,8 +5,8 @@ using Quark.Version.V1;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Adds the id of this process's silo to its finds, and remembers their newest questions. A watch repeats these, so that no release
-/// stops the last silo that this process can get.
+/// Adds the id of this process's silo to its finds, and remembers their newest questions.
+/// A watch repeats these, so that no release stops the last silo that this process can get.
 /// </summary>
 internal sealed class Questions(string cluster) : Interceptor
 {
@@ -17,7 +17,9 @@ internal sealed class Questions(string cluster) : Interceptor
     private readonly Dictionary<string, List<DemandCount>> newestFirst = [];
     private readonly List<string> siloIds = [];
 
-    /// <summary>The silo of `qvtctl silo run`, if that has started this process. A silo with a lease of this client wins.</summary>
+    /// <summary>
+    /// The silo of `qvtctl silo run`, if that has started this process. A silo with a lease of this client wins.
+    /// </summary>
     private readonly string wrapperId = Environment.GetEnvironmentVariable("QVT_SILO_ID") ?? "";
 
     public void AddSilo(string id)
@@ -58,7 +60,11 @@ internal sealed class Questions(string cluster) : Interceptor
             }
             if (newestFirst.TryGetValue(idle.ActorType, out List<DemandCount>? ofType))
             {
-                newestFirst[idle.ActorType] = [idle, .. ofType.Where(known => !IsSameQuestion(known, idle)).Take(MostOfType - 1)];
+                newestFirst[idle.ActorType] =
+                [
+                    idle,
+                    .. ofType.Where(known => !IsSameQuestion(known, idle)).Take(MostOfType - 1),
+                ];
             }
         }
     }
@@ -73,7 +79,10 @@ internal sealed class Questions(string cluster) : Interceptor
     }
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         if (request is not FindCompatibleSilosRequest { Look: false } find || NameOf(find.Cluster) != NameOf(cluster))
         {
@@ -85,7 +94,13 @@ internal sealed class Questions(string cluster) : Interceptor
         named.SiloId = find.SiloId.Length > 0 ? find.SiloId : SiloIdBeside(find.Caller);
         DemandCount question = QuestionOf(find);
         AsyncUnaryCall<TResponse> call = continuation((TRequest)(object)named, context);
-        return new(RememberIfAnsweredAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+        return new(
+            RememberIfAnsweredAsync(),
+            call.ResponseHeadersAsync,
+            call.GetStatus,
+            call.GetTrailers,
+            call.Dispose
+        );
 
         // The tracker would end a watch that repeats an invalid question.
         async Task<TResponse> RememberIfAnsweredAsync()

@@ -1,8 +1,9 @@
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Estimates how many different actors were called in the last minute, in 4 KiB. Each actor marks one cell, which its hash chooses.
-/// The share of unmarked cells gives the estimate. It is nearly exact for a few actors, and never exceeds about 8500.
+/// Estimates how many different actors were called in the last minute, in 4 KiB.
+/// Each actor marks one cell, which its hash chooses. The share of unmarked cells gives the estimate.
+/// It is nearly exact for a few actors, and never exceeds about 8500.
 /// </summary>
 internal sealed class RecentActors
 {
@@ -17,7 +18,8 @@ internal sealed class RecentActors
 
     public uint Estimate(long nowMs)
     {
-        // If all cells are marked, the estimate must be 8 x 1024 or more. The tracker then expects 8 actors even in the smallest share.
+        // If all cells are marked, the estimate must be 8 x 1024 or more.
+        // The tracker then expects 8 actors even in the smallest share.
         double unmarked = Math.Max(markedUntil.Count(second => second <= nowMs / 1000), 0.25);
         return (uint)Math.Round(Cells * Math.Log(Cells / unmarked));
     }

@@ -10,9 +10,16 @@ internal sealed class RequestId : Interceptor
     private string? id;
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
-        if (request is IMessage message && message.Descriptor.FindFieldByName("request_id")?.Accessor is { } field && field.GetValue(message) is "")
+        if (
+            request is IMessage message
+            && message.Descriptor.FindFieldByName("request_id")?.Accessor is { } field
+            && field.GetValue(message) is ""
+        )
         {
             // The caller may use its request again for another write.
             request = ((IDeepCloneable<TRequest>)request).Clone();

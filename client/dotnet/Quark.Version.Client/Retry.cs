@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Quark.Version.Client;
 
-/// <summary>Paces the tries of a background task. It logs when trouble begins, changes and ends, and not each try.</summary>
+/// <summary>
+/// Paces the tries of a background task. It logs when trouble begins, changes and ends, and not each try.
+/// </summary>
 internal sealed class Retry(ILogger logger, string task)
 {
     private const double FirstPauseMs = 100;
@@ -17,7 +19,12 @@ internal sealed class Retry(ILogger logger, string task)
         string kind = refusal is { IsTransient: true } ? "transient" : error.Message;
         if (kind != trouble)
         {
-            logger.LogWarning(refusal is null ? error : null, "The {Task} failed and keeps trying: {Error}", task, error.Message);
+            logger.LogWarning(
+                refusal is null ? error : null,
+                "The {Task} failed and keeps trying: {Error}",
+                task,
+                error.Message
+            );
         }
         trouble = kind;
 

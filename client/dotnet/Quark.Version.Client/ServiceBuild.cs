@@ -4,10 +4,14 @@ using Quark.Version.V1;
 
 namespace Quark.Version.Client;
 
-/// <summary>What a service says of one of its builds. The rules are those of common/rules/placement.c and build_key.c.</summary>
+/// <summary>
+/// What a service says of one of its builds. The rules are those of common/rules/placement.c and build_key.c.
+/// </summary>
 public sealed class ServiceBuild
 {
-    private static readonly Comparer<byte[]> ByteOrder = Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b));
+    private static readonly Comparer<byte[]> ByteOrder = Comparer<byte[]>.Create(
+        (a, b) => a.AsSpan().SequenceCompareTo(b)
+    );
 
     // The build's index among those of the service. A build that the service does not list comes after all others.
     private readonly int trust;
@@ -31,20 +35,36 @@ public sealed class ServiceBuild
     /// <summary>Whether this is the target of the service's open rollout.</summary>
     public bool IsTarget => Service.Rollout > 0 && Service.Target == Record.Key;
 
-    /// <summary>The <see cref="Build.Key"/> of a silo's build. Its versions must be written as the tracker's answers have them.</summary>
+    /// <summary>
+    /// The <see cref="Build.Key"/> of a silo's build. Its versions must be written as the tracker's answers have them.
+    /// </summary>
     public static ulong KeyOf(SiloInfo silo)
     {
         bool isNamed = silo.Service.Length > 0;
         IEnumerable<string> types = silo.ActorTypeVersions.Keys.OrderBy(Encoding.UTF8.GetBytes, ByteOrder);
-        IEnumerable<string> texts = isNamed ? [silo.Service, silo.BuildId, .. types.SelectMany(type => new[] { type, silo.ActorTypeVersions[type].Version })] : types;
-        return texts.Aggregate(0ul, (key, text) => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(text), unchecked((long)key)));
+        IEnumerable<string> texts = isNamed
+            ?
+            [
+                silo.Service,
+                silo.BuildId,
+                .. types.SelectMany(type => new[] { type, silo.ActorTypeVersions[type].Version }),
+            ]
+            : types;
+        return texts.Aggregate(0ul, (key, text) =>
+            XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(text), unchecked((long)key))
+        );
     }
 
     /// <summary>Whether the service gives the slot to this build. Without a slot, any slot will do.</summary>
-    public bool Has(int? slot) => slot is null
-        ? Record.Slots > 0
-        : unchecked(RolloutSlots.Rank(Service.SlotOrder, slot.Value) - Record.FirstRank) < Record.Slots;
+    public bool Has(int? slot) =>
+        slot is null
+            ? Record.Slots > 0
+            : unchecked(RolloutSlots.Rank(Service.SlotOrder, slot.Value) - Record.FirstRank) < Record.Slots;
 
-    /// <summary>Whether both builds are of one service, and this one is better for the slot: it has the slot, or neither has and it is more trusted.</summary>
-    public bool IsBetterThan(ServiceBuild other, int? slot) => Service.Name == other.Service.Name && !other.Has(slot) && (Has(slot) || trust < other.trust);
+    /// <summary>
+    /// Whether both builds are of one service, and this one is better for the slot: it has the slot, or neither has and
+    /// it is more trusted.
+    /// </summary>
+    public bool IsBetterThan(ServiceBuild other, int? slot) =>
+        Service.Name == other.Service.Name && !other.Has(slot) && (Has(slot) || trust < other.trust);
 }

@@ -10,8 +10,8 @@ using Quark.Version.V1;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Keeps a silo registered. A background task sends the heartbeats. If the tracker has forgotten the silo, the task registers it
-/// again, with its status, its own drain and the standing of its build.
+/// Keeps a silo registered. A background task sends the heartbeats. If the tracker has forgotten the silo, the task
+/// registers it again, with its status, its own drain and the standing of its build.
 /// </summary>
 public sealed class SiloLease : IAsyncDisposable
 {
@@ -46,13 +46,20 @@ public sealed class SiloLease : IAsyncDisposable
     private CallCount[]? reportedCalls;
 
     /// <summary>Describes the silo. <see cref="StartAsync"/> registers it.</summary>
-    /// <remarks>If the silo names no service, the lease takes QVT_SERVICE. With a service, it appends QVT_BUILD to the silo's build id.</remarks>
+    /// <remarks>
+    /// If the silo names no service, the lease takes QVT_SERVICE.
+    /// With a service, it appends QVT_BUILD to the silo's build id.
+    /// </remarks>
     public SiloLease(TrackerClient client, SiloInfo silo)
     {
         this.client = client;
         this.silo = new SiloInfo(silo) { InstanceId = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)) };
         (this.silo.Service, this.silo.BuildId) = BuildName.WithVariables(silo.Service, silo.BuildId);
-        foreach (AssemblyVersionInfo type in this.silo.ActorTypeVersions.Values.Where(type => type.Version.Length == 0 && this.silo.Service.Length > 0))
+        foreach (
+            AssemblyVersionInfo type in this.silo.ActorTypeVersions.Values.Where(type =>
+                type.Version.Length == 0 && this.silo.Service.Length > 0
+            )
+        )
         {
             type.Version = "0"; // Reports of calls name the version too.
         }
@@ -73,14 +80,24 @@ public sealed class SiloLease : IAsyncDisposable
     public TimeSpan HangTime
     {
         get;
-        init => field = value > TimeSpan.Zero ? value : throw new ArgumentException($"HangTime is {value}; it must be above zero");
+        init =>
+            field =
+                value > TimeSpan.Zero
+                    ? value
+                    : throw new ArgumentException($"HangTime is {value}; it must be above zero");
     } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Faster calls are reported as if they took this long, so that small differences do not count. Default: zero.</summary>
+    /// <summary>
+    /// Faster calls are reported as if they took this long, so that small differences do not count. Default: zero.
+    /// </summary>
     public TimeSpan FastEnough
     {
         get;
-        init => field = value >= TimeSpan.Zero ? value : throw new ArgumentException($"FastEnough is {value}; it must not be negative");
+        init =>
+            field =
+                value >= TimeSpan.Zero
+                    ? value
+                    : throw new ArgumentException($"FastEnough is {value}; it must not be negative");
     }
 
     /// <summary>Whether a tracker accepted the last heartbeat.</summary>
@@ -89,8 +106,11 @@ public sealed class SiloLease : IAsyncDisposable
     /// <summary>The phase of the silo's drain in the answer to the last heartbeat.</summary>
     public DrainPhase DrainPhase => lastAnswer?.DrainPhase ?? DrainPhase.Unspecified;
 
-    /// <summary>Whether a tracker answers and is still telling callers of a drain, so that new actors may come.</summary>
-    public bool IsAnnouncingDrain => IsConfirmed && ((drainTime is not null && !wasDrainTold) || DrainPhase == DrainPhase.Announced);
+    /// <summary>
+    /// Whether a tracker answers and is still telling callers of a drain, so that new actors may come.
+    /// </summary>
+    public bool IsAnnouncingDrain =>
+        IsConfirmed && ((drainTime is not null && !wasDrainTold) || DrainPhase == DrainPhase.Announced);
 
     /// <summary>Completes if another process takes the silo id. The lease is then over for good.</summary>
     public Task Superseded => superseded.Task;
@@ -103,7 +123,9 @@ public sealed class SiloLease : IAsyncDisposable
     /// <summary>The counter of one of the silo's actor types.</summary>
     public CallCounter Calls(string actorType) => counters[actorType];
 
-    /// <summary>Registers the silo. If no tracker answers, it logs a warning, returns, and keeps trying in the background.</summary>
+    /// <summary>
+    /// Registers the silo. If no tracker answers, it logs a warning, returns, and keeps trying in the background.
+    /// </summary>
     /// <exception cref="TrackerException">The tracker refused the silo.</exception>
     public async Task StartAsync(CancellationToken cancel = default)
     {
@@ -124,7 +146,9 @@ public sealed class SiloLease : IAsyncDisposable
         renewing = Task.Run(() => KeepRenewingAsync(pause), CancellationToken.None);
     }
 
-    /// <summary>Moves the status forward to <c>Active</c> or <c>ShuttingDown</c>. It does not wait for the tracker.</summary>
+    /// <summary>
+    /// Moves the status forward to <c>Active</c> or <c>ShuttingDown</c>. It does not wait for the tracker.
+    /// </summary>
     public void Advance(SiloStatus next)
     {
         if (next < status || next > SiloStatus.ShuttingDown)
@@ -135,7 +159,9 @@ public sealed class SiloLease : IAsyncDisposable
         RenewNow();
     }
 
-    /// <summary>Tells the tracker that the silo empties itself within this time. It does not wait for the tracker.</summary>
+    /// <summary>
+    /// Tells the tracker that the silo empties itself within this time. It does not wait for the tracker.
+    /// </summary>
     public void Drain(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
@@ -143,11 +169,17 @@ public sealed class SiloLease : IAsyncDisposable
         RenewNow();
     }
 
-    /// <summary>Sets a label of the silo, or removes it if the value is null. It does not wait for the tracker.</summary>
-    /// <returns>Whether this changed the label. If the tracker refuses the change, the lease logs a warning and goes on.</returns>
+    /// <summary>
+    /// Sets a label of the silo, or removes it if the value is null. It does not wait for the tracker.
+    /// </summary>
+    /// <returns>
+    /// Whether this changed the label. If the tracker refuses the change, the lease logs a warning and goes on.
+    /// </returns>
     public bool SetLabel(string key, string? value)
     {
-        bool isChanged = ImmutableInterlocked.Update(ref labels, before => value is null ? before.Remove(key) : before.SetItem(key, value));
+        bool isChanged = ImmutableInterlocked.Update(ref labels, before =>
+            value is null ? before.Remove(key) : before.SetItem(key, value)
+        );
         if (isChanged)
         {
             RenewNow();
@@ -175,12 +207,21 @@ public sealed class SiloLease : IAsyncDisposable
         }
         try
         {
-            var request = new UnregisterSiloRequest { Cluster = client.Cluster, SiloId = silo.SiloId, Incarnation = held.Incarnation };
+            var request = new UnregisterSiloRequest
+            {
+                Cluster = client.Cluster,
+                SiloId = silo.SiloId,
+                Incarnation = held.Incarnation,
+            };
             await client.CallAsync((tracker, call) => tracker.UnregisterSiloAsync(request, call)).ConfigureAwait(false);
         }
         catch (TrackerException error)
         {
-            client.Logger.LogWarning("Silo {Silo} could not unregister, so its lease will run out: {Error}", silo.SiloId, error.Message);
+            client.Logger.LogWarning(
+                "Silo {Silo} could not unregister, so its lease will run out: {Error}",
+                silo.SiloId,
+                error.Message
+            );
         }
     }
 
@@ -189,7 +230,12 @@ public sealed class SiloLease : IAsyncDisposable
         CallCount[] reports;
         lock (Methods)
         {
-            reports = [.. counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
+            reports =
+            [
+                .. counters
+                    .Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version))
+                    .OfType<CallCount>(),
+            ];
         }
         if (lastAnswer is { ReadsFirstTimes: false })
         {
@@ -216,7 +262,10 @@ public sealed class SiloLease : IAsyncDisposable
             }
             catch (TrackerException error) when (error.Reason == "SUPERSEDED")
             {
-                client.Logger.LogError("Another process has taken the silo id {Silo}. Give each silo an id of its own", silo.SiloId);
+                client.Logger.LogError(
+                    "Another process has taken the silo id {Silo}. Give each silo an id of its own",
+                    silo.SiloId
+                );
                 lastAnswer = null;
                 superseded.SetResult();
                 return;
@@ -230,7 +279,9 @@ public sealed class SiloLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Tells the tracker what it does not know yet, and sends a heartbeat. Returns when the next one is due.</summary>
+    /// <summary>
+    /// Tells the tracker what it does not know yet, and sends a heartbeat. Returns when the next one is due.
+    /// </summary>
     private async Task<TimeSpan> RenewAsync(CancellationToken cancel)
     {
         if (record is null || record.Status < status)
@@ -252,7 +303,9 @@ public sealed class SiloLease : IAsyncDisposable
                 Timeout = time,
                 Why = "the silo stops",
             };
-            await client.CallAsync((tracker, call) => tracker.DrainSiloAsync(request, call), cancel).ConfigureAwait(false);
+            await client
+                .CallAsync((tracker, call) => tracker.DrainSiloAsync(request, call), cancel)
+                .ConfigureAwait(false);
             record.Scheduling = Scheduling.Draining;
         }
 
@@ -291,27 +344,45 @@ public sealed class SiloLease : IAsyncDisposable
         }
         catch (TrackerException error) when (!error.IsTransient && error.Reason != "SUPERSEDED")
         {
-            client.Logger.LogWarning("Silo {Silo} keeps its labels, because the tracker refuses the new ones: {Error}", silo.SiloId, error.Message);
+            client.Logger.LogWarning(
+                "Silo {Silo} keeps its labels, because the tracker refuses the new ones: {Error}",
+                silo.SiloId,
+                error.Message
+            );
         }
     }
 
     private async Task<SiloInfo> RegisterAsync(SiloInfo described, CancellationToken cancel)
     {
         described.Status = status;
-        var request = new RegisterSiloRequest { Cluster = client.Cluster, Silo = described, Held = held, Claim = claim };
-        var answer = await client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(request, call), cancel).ConfigureAwait(false);
+        var request = new RegisterSiloRequest
+        {
+            Cluster = client.Cluster,
+            Silo = described,
+            Held = held,
+            Claim = claim,
+        };
+        var answer = await client
+            .CallAsync((tracker, call) => tracker.RegisterSiloAsync(request, call), cancel)
+            .ConfigureAwait(false);
         held = new HeldIncarnation { Incarnation = answer.Silo.Incarnation, StoreId = answer.Position.StoreId };
         claim = answer.Claim ?? claim;
         if (record?.Status != answer.Silo.Status)
         {
-            client.Logger.LogInformation("Silo {Silo} is registered as {Status} in the cluster {Cluster}", silo.SiloId, answer.Silo.Status, client.Cluster);
+            client.Logger.LogInformation(
+                "Silo {Silo} is registered as {Status} in the cluster {Cluster}",
+                silo.SiloId,
+                answer.Silo.Status,
+                client.Cluster
+            );
         }
         return answer.Silo;
     }
 
     private async Task<HeartbeatResponse> BeatAsync(ulong incarnation, TimeSpan leaseTime, CancellationToken cancel)
     {
-        // A tracker may have counted a report whose answer was lost. It knows the report by its number, so newer calls must wait.
+        // A tracker may have counted a report whose answer was lost.
+        // It knows the report by its number, so newer calls must wait.
         if (reportedCalls is null)
         {
             reportedCalls = TakeReport();
@@ -331,11 +402,14 @@ public sealed class SiloLease : IAsyncDisposable
             Calls = { reportedCalls },
         };
 
-        var answer = await client.CallAsync(
-            (tracker, call) => tracker.HeartbeatAsync(request, call),
-            showsCut: beat => IsWeak(beat, leaseTime),
-            longestSilence: leaseTime / 6,
-            cancel).ConfigureAwait(false);
+        var answer = await client
+            .CallAsync(
+                (tracker, call) => tracker.HeartbeatAsync(request, call),
+                showsCut: beat => IsWeak(beat, leaseTime),
+                longestSilence: leaseTime / 6,
+                cancel
+            )
+            .ConfigureAwait(false);
         reportedCalls = null;
         claim = answer.Claim ?? claim;
         return answer;

@@ -3,7 +3,9 @@ using System.Net;
 
 namespace Quark.Version.Client;
 
-/// <summary>One address of an endpoint. It may belong to a balancer, so a new connection to it may reach another tracker.</summary>
+/// <summary>
+/// One address of an endpoint. It may belong to a balancer, so a new connection to it may reach another tracker.
+/// </summary>
 /// <remarks>The lock of <see cref="Trackers"/> guards it.</remarks>
 internal sealed class TrackerAddress(Uri endpoint, IPAddress ip)
 {

@@ -11,8 +11,8 @@ using static Quark.Version.V1.VersionTracker;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Calls one of several trackers. If that one is cut from its store, is silent, or is no tracker, the client looks the names up again.
-/// It then connects anew, to another address if there is one.
+/// Calls one of several trackers. If that one is cut from its store, is silent, or is no tracker, the client looks the
+/// names up again. It then connects anew, to another address if there is one.
 /// </summary>
 /// <remarks>All threads may share a client.</remarks>
 public sealed class TrackerClient : IDisposable
@@ -23,9 +23,7 @@ public sealed class TrackerClient : IDisposable
     /// <summary>Checks the options and reads their files. The first call connects.</summary>
     /// <exception cref="ArgumentException">An option is wrong. The message names it.</exception>
     public TrackerClient(TrackerOptions options, ILogger? logger = null)
-        : this(options, logger, Dns.GetHostAddresses)
-    {
-    }
+        : this(options, logger, Dns.GetHostAddresses) { }
 
     internal TrackerClient(TrackerOptions options, ILogger? logger, Func<string, IPAddress[]> resolve)
     {
@@ -50,31 +48,43 @@ public sealed class TrackerClient : IDisposable
     internal TimeSpan CallTimeout => settings.CallTimeout;
 
     /// <summary>
-    /// Calls any unary method with the token and a deadline. After a transient error or a silence, it asks the next tracker.
-    /// All get the same <c>RequestId</c>, so a write acts once.
-    /// If the answer has an <c>Age</c>, its tracker is cut from its store, and the next call goes to the next tracker.
+    /// Calls any unary method with the token and a deadline. After a transient error or a silence, it asks the next
+    /// tracker. All get the same <c>RequestId</c>, so a write acts once. If the answer has an <c>Age</c>, its tracker
+    /// is cut from its store, and the next call goes to the next tracker.
     /// </summary>
     /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
-    public Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default) =>
-        CallAsync(method, IsAged, CallTimeout, cancel);
+    public Task<T> CallAsync<T>(
+        Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method,
+        CancellationToken cancel = default
+    ) => CallAsync(method, IsAged, CallTimeout, cancel);
 
     /// <summary>
-    /// Picks the silo for an actor: call the first silo of the answer. The answer is the route of the actor's slot, so equally good silos
-    /// share the actors. Without an actor id, each pick takes a random slot. Each pick asks the tracker.
+    /// Picks the silo for an actor: call the first silo of the answer.
+    /// The answer is the route of the actor's slot, so equally good silos share the actors.
+    /// Without an actor id, each pick takes a random slot. Each pick asks the tracker.
     /// </summary>
     /// <param name="request">As for a find. Without a cluster, it is about that of this client.</param>
     /// <param name="cancel">Ends the call.</param>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
     /// <exception cref="NotSupportedException">The tracker is too old for picks.</exception>
-    public async Task<FindCompatibleSilosResponse> PickAsync(FindCompatibleSilosRequest request, CancellationToken cancel = default)
+    public async Task<FindCompatibleSilosResponse> PickAsync(
+        FindCompatibleSilosRequest request,
+        CancellationToken cancel = default
+    )
     {
         FindCompatibleSilosRequest pick = request.Clone();
         pick.Pick = true;
         pick.Cluster = request.Cluster.Length > 0 ? request.Cluster : Cluster;
 
-        FindCompatibleSilosResponse answer = await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel).ConfigureAwait(false);
-        return answer.HasPickedSlot ? answer : throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
+        FindCompatibleSilosResponse answer = await CallAsync(
+                (tracker, call) => tracker.FindCompatibleSilosAsync(pick, call),
+                cancel
+            )
+            .ConfigureAwait(false);
+        return answer.HasPickedSlot
+            ? answer
+            : throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
     }
 
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>
@@ -85,7 +95,11 @@ public sealed class TrackerClient : IDisposable
     /// It leaves a silent one after <paramref name="longestSilence"/> at the latest.
     /// </summary>
     internal async Task<T> CallAsync<T>(
-        Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, Func<T, bool> showsCut, TimeSpan longestSilence, CancellationToken cancel)
+        Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method,
+        Func<T, bool> showsCut,
+        TimeSpan longestSilence,
+        CancellationToken cancel
+    )
     {
         var requestId = new RequestId();
         long beganAt = Stopwatch.GetTimestamp();
@@ -99,7 +113,11 @@ public sealed class TrackerClient : IDisposable
             {
                 return await new CallRound<T>(this, SendAsync, patience).RunAsync(cancel).ConfigureAwait(false);
             }
-            catch (TrackerException error) when (error.IsTransient && lookUp is not null && Stopwatch.GetElapsedTime(beganAt) + patience < Trackers.LookUpPatience)
+            catch (TrackerException error)
+                when (error.IsTransient
+                    && lookUp is not null
+                    && Stopwatch.GetElapsedTime(beganAt) + patience < Trackers.LookUpPatience
+                )
             {
                 // The round could not ask the trackers of a name whose look-up is slow.
                 await lookUp.WaitAsync(patience, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -109,11 +127,19 @@ public sealed class TrackerClient : IDisposable
         async Task<T> SendAsync(Connection connection, TimeSpan timeout, CancellationToken over)
         {
             T answer = default!;
-            await UseAsync(connection, async options =>
-            {
-                using AsyncUnaryCall<T> call = method(new(connection.Channel.Intercept(requestId, Questions)), options.WithDeadline(DateTime.UtcNow + timeout));
-                answer = await call.ConfigureAwait(false);
-            }, over).ConfigureAwait(false);
+            await UseAsync(
+                    connection,
+                    async options =>
+                    {
+                        using AsyncUnaryCall<T> call = method(
+                            new(connection.Channel.Intercept(requestId, Questions)),
+                            options.WithDeadline(DateTime.UtcNow + timeout)
+                        );
+                        answer = await call.ConfigureAwait(false);
+                    },
+                    over
+                )
+                .ConfigureAwait(false);
 
             if (showsCut(answer))
             {
@@ -123,7 +149,10 @@ public sealed class TrackerClient : IDisposable
         }
     }
 
-    /// <summary>Runs a stream on the current connection. If the client retires that connection, this ends the stream and returns.</summary>
+    /// <summary>
+    /// Runs a stream on the current connection.
+    /// If the client retires that connection, this ends the stream and returns.
+    /// </summary>
     internal async Task StreamAsync(Func<VersionTrackerClient, CallOptions, Task> stream, CancellationToken cancel)
     {
         await Trackers.PrepareAsync(cancel).ConfigureAwait(false);
@@ -132,7 +161,8 @@ public sealed class TrackerClient : IDisposable
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancel, connection.Retired);
         try
         {
-            await UseAsync(connection, options => stream(new(connection.Channel), options), over.Token).ConfigureAwait(false);
+            await UseAsync(connection, options => stream(new(connection.Channel), options), over.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (connection.Retired.IsCancellationRequested)
         {
@@ -143,7 +173,10 @@ public sealed class TrackerClient : IDisposable
     private static bool IsAged<T>(T answer) =>
         answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true;
 
-    /// <summary>Runs a call, and releases its connection. It leaves the tracker after an error that another tracker may not give.</summary>
+    /// <summary>
+    /// Runs a call, and releases its connection.
+    /// It leaves the tracker after an error that another tracker may not give.
+    /// </summary>
     private async Task UseAsync(Connection connection, Func<CallOptions, Task> call, CancellationToken cancel)
     {
         try

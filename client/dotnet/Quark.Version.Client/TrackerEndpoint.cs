@@ -3,7 +3,9 @@ using System.Net.Sockets;
 
 namespace Quark.Version.Client;
 
-/// <summary>One entry of <see cref="TrackerOptions.Endpoints"/>, with the addresses that its last successful look-up gave.</summary>
+/// <summary>
+/// One entry of <see cref="TrackerOptions.Endpoints"/>, with the addresses that its last successful look-up gave.
+/// </summary>
 /// <remarks>Callers hold the lock that they gave to the constructor.</remarks>
 internal sealed class TrackerEndpoint
 {
@@ -49,7 +51,8 @@ internal sealed class TrackerEndpoint
         nextLookUpAtMs = Environment.TickCount64 + LookUpIntervalMs;
 
         // A look-up blocks its thread. On a thread of the pool, a slow one would delay other endpoints and the host.
-        const TaskCreationOptions OwnThread = TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
+        const TaskCreationOptions OwnThread =
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
         LookUp = Task.Factory.StartNew(Resolve, CancellationToken.None, OwnThread, TaskScheduler.Default);
         return true;
     }
@@ -81,7 +84,10 @@ internal sealed class TrackerEndpoint
     private void ReplaceAddresses(IPAddress[] found)
     {
         TrackerAddress[] before = Addresses;
-        Addresses = [.. found.Distinct().Select(ip => Array.Find(before, known => known.Ip.Equals(ip)) ?? new(Url, ip))];
+        Addresses =
+        [
+            .. found.Distinct().Select(ip => Array.Find(before, known => known.Ip.Equals(ip)) ?? new(Url, ip)),
+        ];
 
         foreach (TrackerAddress gone in before.Except(Addresses))
         {

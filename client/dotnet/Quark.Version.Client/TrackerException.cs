@@ -3,7 +3,9 @@ using Grpc.Core;
 
 namespace Quark.Version.Client;
 
-/// <summary>A call that the tracker refused, or that reached no tracker. docs/reference/errors.md lists the reasons.</summary>
+/// <summary>
+/// A call that the tracker refused, or that reached no tracker. docs/reference/errors.md lists the reasons.
+/// </summary>
 public sealed class TrackerException : Exception
 {
     internal TrackerException(Uri endpoint, RpcException error)
@@ -18,13 +20,19 @@ public sealed class TrackerException : Exception
         Field = details?.GetDetail<BadRequest>()?.FieldViolations.FirstOrDefault()?.Field;
         RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
         bool isLate = Code is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
-        string text = isLate ? "no answer came in time" : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+        string text = isLate
+            ? "no answer came in time"
+            : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
         // If the server answers in HTTP/1.1, .NET reports one of these. Which one depends on timing.
-        if (text.Contains("HTTP/2 handshake", StringComparison.Ordinal) || text.Contains("HTTP/2 server sent invalid data", StringComparison.Ordinal))
+        if (
+            text.Contains("HTTP/2 handshake", StringComparison.Ordinal)
+            || text.Contains("HTTP/2 server sent invalid data", StringComparison.Ordinal)
+        )
         {
             text += " Is this the gRPC port of qvtd (7070), and not its HTTP port?";
         }
-        Message = $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
+        Message =
+            $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
     }
 
     /// <summary>The reason or the code, what happened, and which tracker was asked.</summary>
@@ -49,11 +57,22 @@ public sealed class TrackerException : Exception
     public TimeSpan? RetryAfter { get; }
 
     /// <summary>Whether the same call may succeed later, or at another tracker.</summary>
-    /// <remarks>It is also true if a program that is no tracker has answered, such as a proxy that has no tracker behind it.</remarks>
-    public bool IsTransient => RetryAfter is not null || IsFromOtherServer || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
-        or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled;
+    /// <remarks>
+    /// It is also true if a program that is no tracker has answered, such as a proxy that has no tracker behind it.
+    /// </remarks>
+    public bool IsTransient =>
+        RetryAfter is not null
+        || IsFromOtherServer
+        || Code
+            is StatusCode.Unavailable
+                or StatusCode.DeadlineExceeded
+                or StatusCode.Internal
+                or StatusCode.Unknown
+                or StatusCode.Cancelled;
 
     // Another gRPC service gives these codes, and so do the HTTP statuses 401 and 403.
     // A tracker that denies a call names a reason.
-    private bool IsFromOtherServer => Reason.Length == 0 && Code is StatusCode.Unimplemented or StatusCode.Unauthenticated or StatusCode.PermissionDenied;
+    private bool IsFromOtherServer =>
+        Reason.Length == 0
+        && Code is StatusCode.Unimplemented or StatusCode.Unauthenticated or StatusCode.PermissionDenied;
 }

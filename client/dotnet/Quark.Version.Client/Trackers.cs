@@ -38,10 +38,14 @@ internal sealed class Trackers : IDisposable
         tls = Channels.ReadTls(options);
     }
 
-    /// <summary>How long a call waits for the first look-up of a name. With the default, it outlasts two silent name servers.</summary>
+    /// <summary>
+    /// How long a call waits for the first look-up of a name. With the default, it outlasts two silent name servers.
+    /// </summary>
     public TimeSpan LookUpPatience => 3 * options.CallTimeout;
 
-    /// <summary>How many connections a call tries in a row. A single address gets several, because it may be a balancer.</summary>
+    /// <summary>
+    /// How many connections a call tries in a row. A single address gets several, because it may be a balancer.
+    /// </summary>
     public int RoundLength => Math.Max(ShortestRound, AddressCount);
 
     private int AddressCount
@@ -65,7 +69,9 @@ internal sealed class Trackers : IDisposable
         }
     }
 
-    /// <summary>Looks the names up if there is no current connection. It waits for a slow look-up only if no address is known.</summary>
+    /// <summary>
+    /// Looks the names up if there is no current connection. It waits for a slow look-up only if no address is known.
+    /// </summary>
     public async Task PrepareAsync(CancellationToken cancel)
     {
         lock (gate)
@@ -107,7 +113,9 @@ internal sealed class Trackers : IDisposable
         }
     }
 
-    /// <summary>Gives up the tracker behind a connection. If several users give up the same one, the client moves only once.</summary>
+    /// <summary>
+    /// Gives up the tracker behind a connection. If several users give up the same one, the client moves only once.
+    /// </summary>
     public void Leave(Connection connection)
     {
         lock (gate)
@@ -151,7 +159,8 @@ internal sealed class Trackers : IDisposable
 
     private TrackerAddress ChooseAddress()
     {
-        TrackerAddress? best = endpoints.SelectMany(endpoint => endpoint.Addresses)
+        TrackerAddress? best = endpoints
+            .SelectMany(endpoint => endpoint.Addresses)
             .OrderBy(address => address.LeftAt)
             .ThenBy(address => address.Ip.AddressFamily != AddressFamily.InterNetwork) // localhost has ::1, where few trackers listen
             .ThenBy(_ => Random.Shared.Next()) // so that silos with the same options spread over the trackers
@@ -159,7 +168,10 @@ internal sealed class Trackers : IDisposable
         if (best is null)
         {
             string why = endpoints[0].Failure ?? "no name server has answered yet";
-            throw new TrackerException(endpoints[0].Url, new RpcException(new Status(StatusCode.Unavailable, $"cannot look up the name: {why}")));
+            throw new TrackerException(
+                endpoints[0].Url,
+                new RpcException(new Status(StatusCode.Unavailable, $"cannot look up the name: {why}"))
+            );
         }
         return best;
     }

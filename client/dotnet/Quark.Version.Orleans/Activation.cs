@@ -14,7 +14,8 @@ internal enum MoveOutcome
 }
 
 /// <summary>One grain on this silo: how busy it is, and its way out.</summary>
-internal sealed class Activation(IGrainContext context, GrainClass grainClass, CallCounter counter) : IGrainMigrationParticipant
+internal sealed class Activation(IGrainContext context, GrainClass grainClass, CallCounter counter)
+    : IGrainMigrationParticipant
 {
     private Action? whenIdle;
     private string[] answeredMethods = [];
@@ -48,13 +49,18 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     /// <summary>The number of the rollout that was open when the grain came, or 0.</summary>
     public ulong CameIn { get; init; }
 
-    /// <summary>The number of the rollout that moved the grain here, if a call of the grain has failed in that rollout. Otherwise 0.</summary>
+    /// <summary>
+    /// The number of the rollout that moved the grain here, if a call of the grain has failed in that rollout.
+    /// Otherwise 0.
+    /// </summary>
     public ulong FailedAfterMoveIn { get; set; }
 
     /// <summary>The package has begun to move or to deactivate the grain.</summary>
     public bool WasAskedToLeave { get; private set; }
 
-    /// <summary>If the grain came here although the tracker offered other silos: the number of the open rollout then, or 0.</summary>
+    /// <summary>
+    /// If the grain came here although the tracker offered other silos: the number of the open rollout then, or 0.
+    /// </summary>
     public ulong? StrayedIn { get; init; }
 
     /// <summary>The silo was cordoned or staged when the grain came.</summary>
@@ -72,7 +78,9 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
         LeaveIfIdle();
     }
 
-    /// <summary>Only answers in the rollout of <see cref="CameIn"/> are noted, so that other calls cost nothing.</summary>
+    /// <summary>
+    /// Only answers in the rollout of <see cref="CameIn"/> are noted, so that other calls cost nothing.
+    /// </summary>
     public bool HasAnswered(string method) => Array.IndexOf(answeredMethods, method) >= 0;
 
     /// <summary>Call it on the grain's scheduler.</summary>
@@ -85,11 +93,16 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     }
 
     /// <summary>
-    /// Migrates the grain, or deactivates it if there is no destination. It first waits until the grain is idle: a leaving
-    /// grain takes no new calls, so a running call that waits for a call back to this grain would time out.
+    /// Migrates the grain, or deactivates it if there is no destination. It first waits until the grain is idle: a
+    /// leaving grain takes no new calls, so a running call that waits for a call back to this grain would time out.
     /// </summary>
     /// <returns>Null if <c>mayLeave</c> says no when the grain is idle, or when the wait is over.</returns>
-    public async Task<MoveOutcome?> LeaveAsync(SiloAddress? destination, Func<Activation, bool> mayLeave, TimeSpan timeout, CancellationToken cancel)
+    public async Task<MoveOutcome?> LeaveAsync(
+        SiloAddress? destination,
+        Func<Activation, bool> mayLeave,
+        TimeSpan timeout,
+        CancellationToken cancel
+    )
     {
         var begun = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         Volatile.Write(ref whenIdle, () =>
@@ -102,14 +115,18 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
             begun.SetResult(leaves);
         });
         context.Scheduler.QueueAction(LeaveIfIdle);
-        await ((Task)Task.WhenAny(begun.Task, context.Deactivated)).WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)Task.WhenAny(begun.Task, context.Deactivated))
+            .WaitAsync(timeout, cancel)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Leave();
         if (!await begun.Task)
         {
             return null;
         }
         await context.Deactivated.WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !context.Deactivated.IsCompleted ? MoveOutcome.Stuck : wasSent ? MoveOutcome.Moved : MoveOutcome.Deactivated;
+        return !context.Deactivated.IsCompleted ? MoveOutcome.Stuck
+            : wasSent ? MoveOutcome.Moved
+            : MoveOutcome.Deactivated;
     }
 
     /// <summary>Begins a move that waits. Call it on the grain's scheduler, so that no call begins meanwhile.</summary>
@@ -123,9 +140,7 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
 
     void IGrainMigrationParticipant.OnDehydrate(IDehydrationContext dehydrationContext) => wasSent = true;
 
-    void IGrainMigrationParticipant.OnRehydrate(IRehydrationContext rehydrationContext)
-    {
-    }
+    void IGrainMigrationParticipant.OnRehydrate(IRehydrationContext rehydrationContext) { }
 
     private void Leave() => Interlocked.Exchange(ref whenIdle, null)?.Invoke();
 
@@ -134,7 +149,9 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
         WasAskedToLeave = true;
         if (destination is null)
         {
-            context.Deactivate(new(DeactivationReasonCode.ShuttingDown, "The silo drains, and no other silo may take the grain."));
+            context.Deactivate(
+                new(DeactivationReasonCode.ShuttingDown, "The silo drains, and no other silo may take the grain.")
+            );
         }
         else
         {

@@ -3,7 +3,9 @@ using Quark.Version.V1;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>The application's grains on this silo, without stateless workers. Orleans' own list is not public.</summary>
+/// <summary>
+/// The application's grains on this silo, without stateless workers. Orleans' own list is not public.
+/// </summary>
 internal sealed class Activations : IActivationWorkingSetObserver
 {
     private const long HotMs = 10_000;

@@ -7,20 +7,29 @@ using Orleans.Runtime.GrainDirectory;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Orleans' cache of grain addresses, without those on silos that drain or shut down. Orleans itself uses an address until its silo
-/// is dead. Calls would then activate grains on a drained silo again, and the last calls that pass through a stopping silo would fail.
-/// It also keeps no addresses on a version that was rolled back, or a grain that was rescued from there would come back.
-/// While this silo shares the calls of stateless workers with a newer build, the cache gives each call the address of its share.
+/// Orleans' cache of grain addresses, without those on silos that drain or shut down. Orleans itself uses an address
+/// until its silo is dead. Calls would then activate grains on a drained silo again, and the last calls that pass
+/// through a stopping silo would fail. It also keeps no addresses on a version that was rolled back, or a grain that
+/// was rescued from there would come back. While this silo shares the calls of stateless workers with a newer build,
+/// the cache gives each call the address of its share.
 /// </summary>
-internal sealed class AddressCache(IServiceProvider services, SiloChoice choice, StatelessWorkers workers, IOptions<GrainDirectoryOptions> options)
-    : IGrainDirectoryCache, IAsyncDisposable
+internal sealed class AddressCache(
+    IServiceProvider services,
+    SiloChoice choice,
+    StatelessWorkers workers,
+    IOptions<GrainDirectoryOptions> options
+) : IGrainDirectoryCache, IAsyncDisposable
 {
 #pragma warning disable CS0618 // Orleans 9.2 and 10.0 call MaximumCacheTTL obsolete. Later releases use it again.
     private readonly IGrainDirectoryCache inner = GrainDirectoryCacheFactory.CreateGrainDirectoryCache(
-        services, new() { CacheSize = options.Value.CacheSize, MaximumCacheTTL = options.Value.MaximumCacheTTL });
+        services,
+        new() { CacheSize = options.Value.CacheSize, MaximumCacheTTL = options.Value.MaximumCacheTTL }
+    );
 #pragma warning restore CS0618
 
-    private readonly Lazy<IClusterMembershipService> membership = new(services.GetRequiredService<IClusterMembershipService>);
+    private readonly Lazy<IClusterMembershipService> membership = new(
+        services.GetRequiredService<IClusterMembershipService>
+    );
 
     public IEnumerable<(GrainAddress ActivationAddress, int Version)> KeyValues => inner.KeyValues;
 
@@ -31,7 +40,11 @@ internal sealed class AddressCache(IServiceProvider services, SiloChoice choice,
             (result, version) = (new GrainAddress { GrainId = key, SiloAddress = chosen }, 0);
             return true;
         }
-        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && (choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(key.Type, silo)))
+        if (
+            inner.LookUp(key, out result, out version)
+            && result.SiloAddress is { } silo
+            && (choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(key.Type, silo))
+        )
         {
             inner.Remove(result);
             result = null;
@@ -50,5 +63,6 @@ internal sealed class AddressCache(IServiceProvider services, SiloChoice choice,
     public ValueTask DisposeAsync() => (inner as IAsyncDisposable)?.DisposeAsync() ?? default;
 
     private bool ShutsDown(SiloAddress silo) =>
-        membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member) && member.Status.IsTerminating();
+        membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member)
+        && member.Status.IsTerminating();
 }

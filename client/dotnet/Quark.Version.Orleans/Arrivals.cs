@@ -4,12 +4,23 @@ using Orleans.Runtime.Placement;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>Adds each grain of the application to <see cref="Activations"/> when the grain directory has accepted it here.</summary>
+/// <summary>
+/// Adds each grain of the application to <see cref="Activations"/> when the grain directory has accepted it here.
+/// </summary>
 internal sealed class Arrivals(
-    GrainClasses classes, Activations activations, TrackerLink link, SiloRecord record, SiloCode code, PlacementStrategyResolver strategies)
-    : IConfigureGrainContextProvider, IConfigureGrainContext
+    GrainClasses classes,
+    Activations activations,
+    TrackerLink link,
+    SiloRecord record,
+    SiloCode code,
+    PlacementStrategyResolver strategies
+) : IConfigureGrainContextProvider, IConfigureGrainContext
 {
-    public bool TryGetConfigurator(GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator)
+    public bool TryGetConfigurator(
+        GrainType grainType,
+        GrainProperties properties,
+        [NotNullWhen(true)] out IConfigureGrainContext? configurator
+    )
     {
         configurator = Covers(grainType) ? this : null;
         return configurator is not null;
@@ -26,10 +37,10 @@ internal sealed class Arrivals(
         }
 
         void Subscribe(int stage, Action start) => context.ObservableLifecycle.Subscribe<Arrivals>(stage, _ =>
-        {
-            start();
-            return Task.CompletedTask;
-        });
+            {
+                start();
+                return Task.CompletedTask;
+            });
     }
 
     /// <summary>Null for stateless workers and for Orleans' own grains.</summary>
@@ -47,7 +58,8 @@ internal sealed class Arrivals(
         }
     }
 
-    private bool Covers(GrainType type) => classes.Find(type) is not null && strategies.GetPlacementStrategy(type).IsUsingGrainDirectory;
+    private bool Covers(GrainType type) =>
+        classes.Find(type) is not null && strategies.GetPlacementStrategy(type).IsUsingGrainDirectory;
 
     private void Add(IGrainContext context, bool cameByMove)
     {
@@ -64,7 +76,8 @@ internal sealed class Arrivals(
     }
 
     private ulong? StrayedIn(GrainClass grainClass, GrainId grain) =>
-        link.Snapshot?.ActorType(grainClass.ActorType) is { } type && type.FindBest(grain.Key.ToString()!).All(offer => offer.Silo.SiloId != record.Id)
+        link.Snapshot?.ActorType(grainClass.ActorType) is { } type
+        && type.FindBest(grain.Key.ToString()!).All(offer => offer.Silo.SiloId != record.Id)
             ? link.RolloutOf(grainClass)
             : null;
 }

@@ -4,11 +4,17 @@ namespace Quark.Version.Orleans;
 
 /// <summary>
 /// Keeps Orleans' rebalancer and repartitioner from moving grains between silos that the tracker treats differently.
-/// Both deactivate a grain before they ask its placement director, so the director could only drop the grain's state or send it
-/// to a third silo. Neither has a hook for this, so the filter stops the calls with which they begin their moves.
+/// Both deactivate a grain before they ask its placement director, so the director could only drop the grain's state or
+/// send it to a third silo.
+/// Neither has a hook for this, so the filter stops the calls with which they begin their moves.
 /// </summary>
-internal sealed class BalancerFilter(SiloChoice choice, GrainClasses classes, TrackerLink link, ManifestVersions versions, ILocalSiloDetails local)
-    : IIncomingGrainCallFilter
+internal sealed class BalancerFilter(
+    SiloChoice choice,
+    GrainClasses classes,
+    TrackerLink link,
+    ManifestVersions versions,
+    ILocalSiloDetails local
+) : IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context)
     {
@@ -22,9 +28,14 @@ internal sealed class BalancerFilter(SiloChoice choice, GrainClasses classes, Tr
                 context.Response = Response.Completed;
                 return Task.CompletedTask;
 
-            // Only Orleans can make the answer to this call. After an exception, the repartitioner turns to the next silo.
-            case "AcceptExchangeRequest" when SystemTargetGrainId.TryParse(context.SourceId ?? default, out var sender) && !IsAlike(sender.GetSiloAddress()):
-                throw new OrleansException("These two silos exchange no grains now, because their builds or versions differ or one is cordoned, staged or draining");
+            // Only Orleans can make the answer to this call.
+            // After an exception, the repartitioner turns to the next silo.
+            case "AcceptExchangeRequest"
+                when SystemTargetGrainId.TryParse(context.SourceId ?? default, out var sender)
+                    && !IsAlike(sender.GetSiloAddress()):
+                throw new OrleansException(
+                    "These two silos exchange no grains now, because their builds or versions differ or one is cordoned, staged or draining"
+                );
             default:
                 return context.Invoke();
         }
@@ -32,8 +43,12 @@ internal sealed class BalancerFilter(SiloChoice choice, GrainClasses classes, Tr
 
     private static bool HasAllSlots(ServiceBuild? build) => build is null or { Record.Slots: RolloutSlots.Slots };
 
-    private bool IsAlike(SiloAddress other) => choice.IsOpen(local.SiloAddress) && choice.IsOpen(other)
+    private bool IsAlike(SiloAddress other) =>
+        choice.IsOpen(local.SiloAddress)
+        && choice.IsOpen(other)
         && (choice.BuildOn(other) == link.Build || (HasAllSlots(choice.BuildOn(other)) && HasAllSlots(link.Build)))
         && classes.All.All(grainClass =>
-            link.VersionsOf(grainClass)?.Current is not { } current || (versions.On(other, grainClass.ActorType) ?? current) == grainClass.Version);
+            link.VersionsOf(grainClass)?.Current is not { } current
+            || (versions.On(other, grainClass.ActorType) ?? current) == grainClass.Version
+        );
 }

@@ -1,15 +1,22 @@
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Counts the calls that the application's grains serve, by type, method and outcome. A call that hangs counts as failed.
-/// It is the outermost filter, so it sees what the caller gets, also from the application's own filters.
+/// Counts the calls that the application's grains serve, by type, method and outcome. A call that hangs counts as
+/// failed. It is the outermost filter, so it sees what the caller gets, also from the application's own filters.
 ///
-/// In a rollout, it leaves out what would blame the new build unfairly: the time of a first answer, the failures of a grain that has lost
-/// its fields (<see cref="FragileGrains"/>), and those of a single grain (<see cref="WorstGrain"/>).
+/// In a rollout, it leaves out what would blame the new build unfairly: the time of a first answer, the failures of a
+/// grain that has lost its fields (<see cref="FragileGrains"/>), and those of a single grain
+/// (<see cref="WorstGrain"/>).
 /// </summary>
 internal sealed class CallFilter(
-    GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung, FragileGrains fragile, SiloNotes notes)
-    : IIncomingGrainCallFilter
+    GrainClasses classes,
+    Activations activations,
+    TrackerLink link,
+    CallOutcomes outcomes,
+    HungCalls hung,
+    FragileGrains fragile,
+    SiloNotes notes
+) : IIncomingGrainCallFilter
 {
     // Among many failing grains, the worst one leads only for a moment. That needs no warning.
     private const int LeftOutBeforeWarning = 10;
@@ -17,7 +24,9 @@ internal sealed class CallFilter(
     public Task Invoke(IIncomingGrainCallContext context)
     {
         Activation? grain = activations.Find(context.TargetContext);
-        return (grain?.Class ?? classes.Find(context.TargetId.Type)) is { } grainClass ? CountAsync(context, grainClass, grain) : context.Invoke();
+        return (grain?.Class ?? classes.Find(context.TargetId.Type)) is { } grainClass
+            ? CountAsync(context, grainClass, grain)
+            : context.Invoke();
     }
 
     /// <summary>Counts an exception that Orleans has kept from the grain's caller.</summary>
@@ -35,7 +44,8 @@ internal sealed class CallFilter(
         ulong rollout = link.RolloutOf(grainClass);
         bool isFirstAnswer = rollout != 0 && grain?.CameIn == rollout && !grain.HasAnswered(context.MethodName);
         bool isWork = CallOutcomes.IsWork(context);
-        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? Begin(grainClass, grain, context.MethodName) : null;
+        RunningCall? timed =
+            isWork && !CallOutcomes.IsEnumeration(context) ? Begin(grainClass, grain, context.MethodName) : null;
 
         bool? failed = false;
         outcomes.Begin(context);
@@ -54,7 +64,13 @@ internal sealed class CallFilter(
         {
             if (isWork && failed is not null)
             {
-                End(timed ?? Begin(grainClass, grain, CallOutcomes.EnumeratedMethod(context)), grain, rollout, isFirstAnswer, failed.Value);
+                End(
+                    timed ?? Begin(grainClass, grain, CallOutcomes.EnumeratedMethod(context)),
+                    grain,
+                    rollout,
+                    isFirstAnswer,
+                    failed.Value
+                );
             }
             if (isFirstAnswer)
             {
@@ -68,7 +84,8 @@ internal sealed class CallFilter(
 
     private RunningCall Begin(GrainClass grainClass, Activation? grain, string method)
     {
-        // The stateless workers of a type count as one actor. No step waits for their calls, because an old silo may keep them.
+        // The stateless workers of a type count as one actor.
+        // No step waits for their calls, because an old silo may keep them.
         if (grain is null)
         {
             return link.Lease.Calls(grainClass.ActorType).Begin(default(IdSpan), method);
@@ -97,7 +114,10 @@ internal sealed class CallFilter(
         }
     }
 
-    /// <summary>A new grain is as cold on the old build as on the new one. But only the new build gets grains whose cache a move has emptied.</summary>
+    /// <summary>
+    /// A new grain is as cold on the old build as on the new one.
+    /// But only the new build gets grains whose cache a move has emptied.
+    /// </summary>
     private CallTiming TimingOf(Activation grain, bool isFirstAnswer)
     {
         if (!isFirstAnswer)

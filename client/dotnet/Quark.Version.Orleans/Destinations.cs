@@ -5,16 +5,31 @@ using Orleans.Runtime.Placement;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Says which grains should leave this silo, and where they go. This is decided before a grain is touched, because Orleans
-/// deactivates a migrating grain first, and drops its state if it then finds no other silo.
+/// Says which grains should leave this silo, and where they go. This is decided before a grain is touched, because
+/// Orleans deactivates a migrating grain first, and drops its state if it then finds no other silo.
 /// </summary>
 internal sealed class Destinations(
-    IPlacementContext placement, IServiceProvider services, TrackerLink link, SiloChoice choice, GrainClasses classes, ManifestVersions versions,
-    FragileGrains fragile, PlacementStrategyResolver strategies, IOptions<QuarkVersionOptions> options)
+    IPlacementContext placement,
+    IServiceProvider services,
+    TrackerLink link,
+    SiloChoice choice,
+    GrainClasses classes,
+    ManifestVersions versions,
+    FragileGrains fragile,
+    PlacementStrategyResolver strategies,
+    IOptions<QuarkVersionOptions> options
+)
 {
-    /// <summary>The types that may have grains which belong to another build or version, if one of these silos could take such grains.</summary>
+    /// <summary>
+    /// The types that may have grains which belong to another build or version, if one of these silos could take such
+    /// grains.
+    /// </summary>
     public HashSet<string> TypesWithDestination(SiloAddress[] silos) =>
-        [.. classes.All.Where(grainClass => HasOtherBuild(grainClass) || HasOtherVersion(grainClass, silos)).Select(grainClass => grainClass.ActorType)];
+        [
+            .. classes
+                .All.Where(grainClass => HasOtherBuild(grainClass) || HasOtherVersion(grainClass, silos))
+                .Select(grainClass => grainClass.ActorType),
+        ];
 
     public bool IsMisplaced(Activation grain) =>
         link.IsDraining || (!grain.Class.IsImmovable && (CameWhileClosed(grain) || BelongsElsewhere(grain)));
@@ -22,7 +37,9 @@ internal sealed class Destinations(
     /// <summary>The grain's slot belongs to another build or version.</summary>
     public bool BelongsElsewhere(Activation grain) => BelongsToOtherVersion(grain) || BelongsToOtherBuild(grain);
 
-    /// <summary>The grain must leave even if that ends its running work: the silo goes away, or its code is bad.</summary>
+    /// <summary>
+    /// The grain must leave even if that ends its running work: the silo goes away, or its code is bad.
+    /// </summary>
     public bool IsUrgent(Activation grain) => link.IsDraining || link.IsRolledBack(grain.Class);
 
     /// <summary>The grain stays here although it is misplaced.</summary>
@@ -42,19 +59,23 @@ internal sealed class Destinations(
         return options.Value.RolloutMovesOf(grain.Class.ActorType) switch
         {
             RolloutMoves.None => "their option RolloutMoves is None",
-            RolloutMoves.Safe when fragile.LossOf(grain) is { } loss && !fragile.MayMove(grain) => $"a move would cost them their {loss}",
+            RolloutMoves.Safe when fragile.LossOf(grain) is { } loss && !fragile.MayMove(grain) =>
+                $"a move would cost them their {loss}",
             _ => null,
         };
     }
 
     /// <summary>Whether the tracker offers another silo for the grain. Orleans may not know that silo yet.</summary>
-    public bool HasOffer(Activation grain) => ViewOf(grain.Class)?.Find(among: silo => silo.SiloId != link.Own?.SiloId).Count > 0;
+    public bool HasOffer(Activation grain) =>
+        ViewOf(grain.Class)?.Find(among: silo => silo.SiloId != link.Own?.SiloId).Count > 0;
 
     /// <summary>Lets the grain's own placement director choose. Null if no silo is better than this one.</summary>
     public async Task<SiloAddress?> ChooseAsync(Activation grain)
     {
         var target = new PlacementTarget(grain.Id, [], default, 0);
-        SiloAddress[] others = Array.FindAll(placement.GetCompatibleSilos(target), silo => !silo.Equals(placement.LocalSilo));
+        SiloAddress[] others = Array.FindAll(placement.GetCompatibleSilos(target), silo =>
+            !silo.Equals(placement.LocalSilo)
+        );
         bool mustLeave = link.IsDraining || CameWhileClosed(grain);
         bool changesBuild = !mustLeave && BelongsToOtherBuild(grain);
         if (changesBuild)
@@ -73,32 +94,46 @@ internal sealed class Destinations(
         }
         PlacementStrategy strategy = strategies.GetPlacementStrategy(grain.Id.Type);
         var director = services.GetRequiredKeyedService<IPlacementDirector>(strategy.GetType());
-        SiloAddress chosen = await director.OnAddActivation(strategy, target, new NarrowedContext(placement, (_, _) => allowed.Silos));
+        SiloAddress chosen = await director.OnAddActivation(
+            strategy,
+            target,
+            new NarrowedContext(placement, (_, _) => allowed.Silos)
+        );
         return allowed.Silos.Contains(chosen) ? chosen : null;
     }
 
     private bool HasOtherBuild(GrainClass grainClass) =>
-        link.Build is { Record.Slots: < RolloutSlots.Slots } own && ViewOf(grainClass)!.Builds.Any(build => build != own && build.Service.Name == own.Service.Name);
+        link.Build is { Record.Slots: < RolloutSlots.Slots } own
+        && ViewOf(grainClass)!.Builds.Any(build => build != own && build.Service.Name == own.Service.Name);
 
-    private bool HasOtherVersion(GrainClass grainClass, SiloAddress[] silos) => link.VersionsOf(grainClass) is { Current: not null } type
-        && new[] { type.Current, type.Target ?? type.Overflow }.Where(version => version is not null && version != grainClass.Version)
-            .Any(version => silos.Any(silo => (versions.On(silo, grainClass.ActorType) ?? type.Current) == version && choice.IsOpen(silo)));
+    private bool HasOtherVersion(GrainClass grainClass, SiloAddress[] silos) =>
+        link.VersionsOf(grainClass) is { Current: not null } type
+        && new[] { type.Current, type.Target ?? type.Overflow }
+            .Where(version => version is not null && version != grainClass.Version)
+            .Any(version =>
+                silos.Any(silo =>
+                    (versions.On(silo, grainClass.ActorType) ?? type.Current) == version && choice.IsOpen(silo)
+                )
+            );
 
-    private bool BelongsToOtherBuild(Activation grain) => ViewOf(grain.Class)?.Builds.Any(build => IsBetterFor(grain, build)) == true;
+    private bool BelongsToOtherBuild(Activation grain) =>
+        ViewOf(grain.Class)?.Builds.Any(build => IsBetterFor(grain, build)) == true;
 
     private bool BelongsToOtherVersion(Activation grain) =>
-        link.VersionsOf(grain.Class) is { } type && (SiloChoice.VersionOf(type, grain.Id.Key.ToString()!) ?? grain.Class.Version) != grain.Class.Version;
+        link.VersionsOf(grain.Class) is { } type
+        && (SiloChoice.VersionOf(type, grain.Id.Key.ToString()!) ?? grain.Class.Version) != grain.Class.Version;
 
     private bool IsBetterFor(Activation grain, ServiceBuild? build) =>
-        link.Build is { } own && build?.IsBetterThan(own, RolloutSlots.Slot(grain.Class.ActorType, grain.Id.Key.ToString()!)) == true;
+        link.Build is { } own
+        && build?.IsBetterThan(own, RolloutSlots.Slot(grain.Class.ActorType, grain.Id.Key.ToString()!)) == true;
 
     private bool CameWhileClosed(Activation grain) => grain.FoundSiloClosed && link.IsClosed;
 
     private ActorTypeView? ViewOf(GrainClass grainClass) => link.Snapshot?.ActorType(grainClass.ActorType);
 
     /// <summary>
-    /// A stray grain may be here because a caller needs this silo's interface version. Orleans would bring it back from any silo
-    /// that cannot serve this version, again and again.
+    /// A stray grain may be here because a caller needs this silo's interface version.
+    /// Orleans would bring it back from any silo that cannot serve this version, again and again.
     /// </summary>
     private SiloAddress[] KeepServingCallers(Activation grain, SiloAddress[] silos)
     {
@@ -106,7 +141,10 @@ internal sealed class Destinations(
         {
             foreach (var (type, version) in grain.Class.Interfaces)
             {
-                silos = [.. silos.Intersect(placement.GetCompatibleSilos(new PlacementTarget(grain.Id, [], type, version)))];
+                silos =
+                [
+                    .. silos.Intersect(placement.GetCompatibleSilos(new PlacementTarget(grain.Id, [], type, version))),
+                ];
             }
         }
         return silos;

@@ -7,14 +7,23 @@ using Orleans.Runtime.Placement;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Warns if another silo uses another grain directory. Both silos would then activate the same grains, and Orleans does not notice.
+/// Warns if another silo uses another grain directory.
+/// Both silos would then activate the same grains, and Orleans does not notice.
 ///
-/// For each other silo, this one writes an entry for a grain that does not exist, asks the other silo to look it up, and deletes it.
-/// The other silo needs no package for this. Orleans' default directory has no public interface, so a silo that uses it checks nothing.
+/// For each other silo, this one writes an entry for a grain that does not exist, asks the other silo to look it up,
+/// and deletes it. The other silo needs no package for this.
+/// Orleans' default directory has no public interface, so a silo that uses it checks nothing.
 /// </summary>
 internal sealed class DirectoryCheck(
-    IServiceProvider services, GrainClasses classes, SiloNotes notes, IClusterMembershipService membership, IClusterManifestProvider manifests,
-    IGrainFactory grains, ILocalSiloDetails local, ILogger<DirectoryCheck> logger) : ILifecycleParticipant<ISiloLifecycle>
+    IServiceProvider services,
+    GrainClasses classes,
+    SiloNotes notes,
+    IClusterMembershipService membership,
+    IClusterManifestProvider manifests,
+    IGrainFactory grains,
+    ILocalSiloDetails local,
+    ILogger<DirectoryCheck> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
     // One look-up may fail while silos join or leave.
     private const int Tries = 3;
@@ -23,17 +32,21 @@ internal sealed class DirectoryCheck(
     private readonly Dictionary<SiloAddress, int> triesLeft = [];
     private readonly HashSet<SiloAddress> differing = [];
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<DirectoryCheck>(ServiceLifecycleStage.Last, StartAsync, _ => stop.CancelAsync());
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe<DirectoryCheck>(ServiceLifecycleStage.Last, StartAsync, _ => stop.CancelAsync());
 
     private static string DirectoryName(GrainProperties grain) =>
-        grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.GrainDirectory) ?? GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
+        grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.GrainDirectory)
+        ?? GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
 
     private Task StartAsync(CancellationToken cancel)
     {
         if (services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
         {
-            logger.LogWarning("When a silo stops, Orleans' default grain directory also deactivates grains on other silos. Another directory, such as "
-                + "UseRedisGrainDirectoryAsDefault, keeps their memory. To change the directory, stop all silos first, or grains run twice");
+            logger.LogWarning(
+                "When a silo stops, Orleans' default grain directory also deactivates grains on other silos. Another directory, such as "
+                    + "UseRedisGrainDirectoryAsDefault, keeps their memory. To change the directory, stop all silos first, or grains run twice"
+            );
         }
         Task.Run(WatchAsync, CancellationToken.None).Ignore();
         return Task.CompletedTask;
@@ -46,7 +59,11 @@ internal sealed class DirectoryCheck(
         {
             foreach (var (silo, manifest) in manifests.Current.Silos)
             {
-                if (!silo.Equals(local.SiloAddress) && IsActive(silo) && triesLeft.GetValueOrDefault(silo, Tries) is > 0 and int left)
+                if (
+                    !silo.Equals(local.SiloAddress)
+                    && IsActive(silo)
+                    && triesLeft.GetValueOrDefault(silo, Tries) is > 0 and int left
+                )
                 {
                     await CheckAsync(silo, manifest, left);
                 }
@@ -71,15 +88,22 @@ internal sealed class DirectoryCheck(
             else if (left == 1)
             {
                 differing.Add(silo);
-                logger.LogWarning("The silo {Silo} uses another grain directory than this one, so grains can run twice and their writes can fail. "
-                    + "Stop the new silos. To change the directory, stop all silos before you start the first new one", silo);
+                logger.LogWarning(
+                    "The silo {Silo} uses another grain directory than this one, so grains can run twice and their writes can fail. "
+                        + "Stop the new silos. To change the directory, stop all silos before you start the first new one",
+                    silo
+                );
             }
         }
         catch (Exception error)
         {
             if (left == 1 && IsActive(silo) && !stop.IsCancellationRequested)
             {
-                logger.LogWarning("Could not check that the silo {Silo} uses the same grain directory as this one: {Error}", silo, error.Message);
+                logger.LogWarning(
+                    "Could not check that the silo {Silo} uses the same grain directory as this one: {Error}",
+                    silo,
+                    error.Message
+                );
             }
         }
     }
@@ -87,13 +111,24 @@ internal sealed class DirectoryCheck(
     private async Task<bool> SharesDirectoriesAsync(SiloAddress silo, GrainManifest manifest)
     {
         var strategies = services.GetRequiredService<PlacementStrategyResolver>();
-        var types = from grainClass in classes.All
-                    let type = GrainType.Create(grainClass.ActorType)
-                    where !grainClass.Type.IsGenericType && manifest.Grains.ContainsKey(type) && strategies.GetPlacementStrategy(type).IsUsingGrainDirectory
-                    select (Type: type, Here: DirectoryName(manifests.LocalGrainManifest.Grains[type]), There: DirectoryName(manifest.Grains[type]));
+        var types =
+            from grainClass in classes.All
+            let type = GrainType.Create(grainClass.ActorType)
+            where
+                !grainClass.Type.IsGenericType
+                && manifest.Grains.ContainsKey(type)
+                && strategies.GetPlacementStrategy(type).IsUsingGrainDirectory
+            select (
+                Type: type,
+                Here: DirectoryName(manifests.LocalGrainManifest.Grains[type]),
+                There: DirectoryName(manifest.Grains[type])
+            );
         foreach (var (type, here, _) in types.DistinctBy(each => (each.Here, each.There)))
         {
-            if (services.GetKeyedService<IGrainDirectory>(here) is { } directory && !await FindsEntryAsync(silo, directory, type))
+            if (
+                services.GetKeyedService<IGrainDirectory>(here) is { } directory
+                && !await FindsEntryAsync(silo, directory, type)
+            )
             {
                 return false;
             }
@@ -113,9 +148,13 @@ internal sealed class DirectoryCheck(
         await directory.Register(entry);
         try
         {
-            // The management grain is a stateless worker. With a new key, Orleans has no address for it, and asks the placement director.
+            // The management grain is a stateless worker.
+            // With a new key, Orleans has no address for it, and asks the placement director.
             RequestContext.Set(NarrowedDirectors.DestinationKey, silo);
-            return await grains.GetGrain<IManagementGrain>(Random.Shared.NextInt64()).GetActivationAddress(grains.GetGrain(entry.GrainId)) is not null;
+            return await grains
+                .GetGrain<IManagementGrain>(Random.Shared.NextInt64())
+                .GetActivationAddress(grains.GetGrain(entry.GrainId))
+                is not null;
         }
         finally
         {

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Hosting;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Counts each <c>OnDeactivateAsync</c> that throws, because grains save their state there. Orleans swallows the exception, and tells only
-/// its log and a trace span. Orleans has no constants for the names of that span, so a test checks them.
+/// Counts each <c>OnDeactivateAsync</c> that throws, because grains save their state there.
+/// Orleans swallows the exception, and tells only its log and a trace span.
+/// Orleans has no constants for the names of that span, so a test checks them.
 /// </summary>
 internal sealed class FailedSaves(Activations activations, IGrainContextAccessor current) : IHostedService, IDisposable
 {
@@ -15,7 +16,8 @@ internal sealed class FailedSaves(Activations activations, IGrainContextAccessor
     private readonly ActivityListener listener = new()
     {
         ShouldListenTo = source => source.Name == SourceName,
-        Sample = (ref span) => span.Name == SpanName ? ActivitySamplingResult.PropagationData : ActivitySamplingResult.None,
+        Sample = (ref span) =>
+            span.Name == SpanName ? ActivitySamplingResult.PropagationData : ActivitySamplingResult.None,
     };
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -32,7 +34,10 @@ internal sealed class FailedSaves(Activations activations, IGrainContextAccessor
     // The listener hears all silos of the process, but only this silo's grains are in its list.
     private void CountIfFailed(Activity span)
     {
-        if (span is { OperationName: SpanName, Status: ActivityStatusCode.Error } && current.GrainContext is { } context)
+        if (
+            span is { OperationName: SpanName, Status: ActivityStatusCode.Error }
+            && current.GrainContext is { } context
+        )
         {
             activations.Find(context)?.Counter.CountFailure();
         }

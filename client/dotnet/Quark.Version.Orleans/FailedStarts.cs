@@ -5,12 +5,15 @@ using Orleans.Runtime.Placement;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Counts the failed activations that <see cref="Activations"/> never hears of: a constructor throws, or a stateless worker does
-/// not start. No call filter sees the calls that wait for such a grain.
+/// Counts the failed activations that <see cref="Activations"/> never hears of: a constructor throws, or a stateless
+/// worker does not start. No call filter sees the calls that wait for such a grain.
 /// </summary>
-internal sealed class FailedStarts(IServiceProvider services, GrainClasses classes, TrackerLink link) : IActivationWorkingSetObserver
+internal sealed class FailedStarts(IServiceProvider services, GrainClasses classes, TrackerLink link)
+    : IActivationWorkingSetObserver
 {
-    private readonly Lazy<PlacementStrategyResolver> strategies = new(services.GetRequiredService<PlacementStrategyResolver>);
+    private readonly Lazy<PlacementStrategyResolver> strategies = new(
+        services.GetRequiredService<PlacementStrategyResolver>
+    );
     private readonly ConcurrentDictionary<object, bool> startedWorkers = new(ReferenceEqualityComparer.Instance);
 
     public void OnAdded(IActivationWorkingSetMember member)
@@ -23,12 +26,17 @@ internal sealed class FailedStarts(IServiceProvider services, GrainClasses class
 
     public void OnDeactivated(IActivationWorkingSetMember member)
     {
-        if (member is IGrainContext grain && !startedWorkers.TryRemove(grain, out _) && (grain.GrainInstance is null || IsWorker(grain))
-            && classes.Find(grain.GrainId.Type) is { } grainClass)
+        if (
+            member is IGrainContext grain
+            && !startedWorkers.TryRemove(grain, out _)
+            && (grain.GrainInstance is null || IsWorker(grain))
+            && classes.Find(grain.GrainId.Type) is { } grainClass
+        )
         {
             link.Lease.Calls(grainClass.ActorType).CountFailure();
         }
     }
 
-    private bool IsWorker(IGrainContext grain) => !strategies.Value.GetPlacementStrategy(grain.GrainId.Type).IsUsingGrainDirectory;
+    private bool IsWorker(IGrainContext grain) =>
+        !strategies.Value.GetPlacementStrategy(grain.GrainId.Type).IsUsingGrainDirectory;
 }

@@ -11,7 +11,12 @@ namespace Quark.Version.Orleans;
 
 /// <summary>A grain class of the application. <c>Interfaces</c> has only those with a <c>[Version]</c>.</summary>
 internal sealed record GrainClass(
-    string ActorType, ActorVersion Version, Type Type, (GrainInterfaceType Type, ushort Version)[] Interfaces, bool IsImmovable)
+    string ActorType,
+    ActorVersion Version,
+    Type Type,
+    (GrainInterfaceType Type, ushort Version)[] Interfaces,
+    bool IsImmovable
+)
 {
     private ulong calls;
 
@@ -21,7 +26,11 @@ internal sealed record GrainClass(
 
     /// <summary>One of its methods returns an <see cref="IAsyncEnumerable{T}"/>.</summary>
     public bool Enumerates { get; } =
-        MethodsOf(Type).Any(method => method.ReturnType.IsGenericType && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>));
+        MethodsOf(Type)
+            .Any(method =>
+                method.ReturnType.IsGenericType
+                && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>)
+            );
 
     public bool TakesObservers { get; } = MethodsOf(Type).Any(TakesObserver);
 
@@ -33,13 +42,15 @@ internal sealed record GrainClass(
 
     public WorstGrain WorstGrain { get; } = new();
 
-    public static bool TakesObserver(MethodInfo method) => method.GetParameters().Any(parameter => parameter.ParameterType.IsAssignableTo(typeof(IGrainObserver)));
+    public static bool TakesObserver(MethodInfo method) =>
+        method.GetParameters().Any(parameter => parameter.ParameterType.IsAssignableTo(typeof(IGrainObserver)));
 
     public void NoteCall() => Interlocked.Increment(ref calls);
 
     public ulong TakeCalls() => Interlocked.Exchange(ref calls, 0);
 
-    private static IEnumerable<MethodInfo> MethodsOf(Type grain) => grain.GetInterfaces().SelectMany(each => each.GetMethods());
+    private static IEnumerable<MethodInfo> MethodsOf(Type grain) =>
+        grain.GetInterfaces().SelectMany(each => each.GetMethods());
 }
 
 /// <summary>The grain classes in this silo's manifest, without those of Orleans itself.</summary>
@@ -59,31 +70,39 @@ internal sealed class GrainClasses(IServiceProvider services)
     public static bool IsOfOrleans(Assembly assembly) => Product(assembly) == Product(typeof(Grain).Assembly);
 
     private static GrainType WithoutArguments(GrainType type) =>
-        GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type;
+        GenericGrainType.TryParse(type, out GenericGrainType generic)
+            ? generic.GetUnconstructedGrainType().GrainType
+            : type;
 
     private static FrozenDictionary<GrainType, GrainClass> Read(IServiceProvider services)
     {
         GrainManifest manifest = services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;
         var names = services.GetRequiredService<GrainTypeResolver>();
-        return services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
-            .Where(type => !IsOfOrleans(type.Assembly))
+        return services
+            .GetRequiredService<IOptions<GrainTypeOptions>>()
+            .Value.Classes.Where(type => !IsOfOrleans(type.Assembly))
             .Select(type => (Name: names.GetGrainType(type), Type: type))
             .Where(grain => manifest.Grains.ContainsKey(grain.Name))
-            .ToFrozenDictionary(grain => grain.Name, grain => new GrainClass(
-                ActorType(grain.Name),
-                ManifestVersions.Read(manifest.Grains[grain.Name])!,
-                grain.Type,
-                VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
-                grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }));
+            .ToFrozenDictionary(
+                grain => grain.Name,
+                grain => new GrainClass(
+                    ActorType(grain.Name),
+                    ManifestVersions.Read(manifest.Grains[grain.Name])!,
+                    grain.Type,
+                    VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
+                    grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }
+                )
+            );
     }
 
-    private static string? Product(Assembly assembly) => assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
+    private static string? Product(Assembly assembly) =>
+        assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 
     private static (GrainInterfaceType, ushort)[] VersionedInterfaces(GrainManifest manifest, GrainProperties grain) =>
-    [
-        .. from type in InterfaceVersions.InterfacesOf(grain)
-           let version = InterfaceVersions.VersionIn(manifest, type) ?? 0
-           where version > 0
-           select (type, version),
-    ];
+        [
+            .. from type in InterfaceVersions.InterfacesOf(grain)
+            let version = InterfaceVersions.VersionIn(manifest, type) ?? 0
+            where version > 0
+            select (type, version),
+        ];
 }

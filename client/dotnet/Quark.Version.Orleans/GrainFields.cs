@@ -3,39 +3,61 @@ using System.Reflection;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>Guesses from a grain's class whether a move erases its data. It cannot see that a grain loads its fields from a database.</summary>
+/// <summary>
+/// Guesses from a grain's class whether a move erases its data.
+/// It cannot see that a grain loads its fields from a database.
+/// </summary>
 internal static class GrainFields
 {
-    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+    private const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     public static bool AreItsOnlyState(Type grain)
     {
         Type[] ownClasses = [.. OwnClasses(grain)];
-        ParameterInfo[] injected = [.. ownClasses.SelectMany(type => type.GetConstructors(Declared)).SelectMany(constructor => constructor.GetParameters())];
+        ParameterInfo[] injected =
+        [
+            .. ownClasses
+                .SelectMany(type => type.GetConstructors(Declared))
+                .SelectMany(constructor => constructor.GetParameters()),
+        ];
 
-        // Orleans' other base classes have a state, such as Grain<T>. Persistent and transactional states are injected as facets.
+        // Orleans' other base classes have a state, such as Grain<T>.
+        // Persistent and transactional states are injected as facets.
         Type? baseClass = ownClasses[^1].BaseType;
-        bool hasStoredState = (baseClass != typeof(Grain) && baseClass != typeof(object))
+        bool hasStoredState =
+            (baseClass != typeof(Grain) && baseClass != typeof(object))
             || injected.Any(parameter => parameter.GetCustomAttributes().OfType<IFacetMetadata>().Any());
         bool fieldsTravel = grain.IsAssignableTo(typeof(IGrainMigrationParticipant));
 
-        return !hasStoredState && !fieldsTravel
-            && ownClasses.SelectMany(type => type.GetFields(Declared)).Any(field => !IsInjected(field, injected) && MayChange(field));
+        return !hasStoredState
+            && !fieldsTravel
+            && ownClasses
+                .SelectMany(type => type.GetFields(Declared))
+                .Any(field => !IsInjected(field, injected) && MayChange(field));
     }
 
     /// <summary>The grain's class, and those of its base classes that belong to the application.</summary>
     private static IEnumerable<Type> OwnClasses(Type grain)
     {
-        for (Type type = grain; type != typeof(object) && !GrainClasses.IsOfOrleans(type.Assembly); type = type.BaseType!)
+        for (
+            Type type = grain;
+            type != typeof(object) && !GrainClasses.IsOfOrleans(type.Assembly);
+            type = type.BaseType!
+        )
         {
             yield return type;
         }
     }
 
     private static bool IsInjected(FieldInfo field, ParameterInfo[] injected) =>
-        field.FieldType != typeof(object) && injected.Any(parameter => parameter.ParameterType.IsAssignableTo(field.FieldType));
+        field.FieldType != typeof(object)
+        && injected.Any(parameter => parameter.ParameterType.IsAssignableTo(field.FieldType));
 
-    /// <summary>A read-only field with a value or a service, such as a logger, is the same after a move. A read-only list is not.</summary>
+    /// <summary>
+    /// A read-only field with a value or a service, such as a logger, is the same after a move.
+    /// A read-only list is not.
+    /// </summary>
     private static bool MayChange(FieldInfo field)
     {
         Type type = field.FieldType;

@@ -9,8 +9,17 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Moves misplaced grains off this silo in rounds: the coldest first, and some at a time.</summary>
 internal sealed class GrainMover(
-    Activations activations, MoveCandidates candidates, Destinations destinations, TrackerLink link, IOptions<QuarkVersionOptions> options,
-    IMeterFactory meters, ILocalSiloDetails local, IGrainDirectoryCache cache, IOptions<GrainDirectoryOptions> directory, ILogger<GrainMover> logger)
+    Activations activations,
+    MoveCandidates candidates,
+    Destinations destinations,
+    TrackerLink link,
+    IOptions<QuarkVersionOptions> options,
+    IMeterFactory meters,
+    ILocalSiloDetails local,
+    IGrainDirectoryCache cache,
+    IOptions<GrainDirectoryOptions> directory,
+    ILogger<GrainMover> logger
+)
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(3);
@@ -21,8 +30,12 @@ internal sealed class GrainMover(
     // A grain that was deactivated may come back with its next call. It then stays this long before the next try.
     private const long RestMs = 30_000;
 
-    private readonly Counter<long> moves = meters.Create("Quark.Version.Orleans")
-        .CreateCounter<long>("qvt.grain.moves", description: "Grains that were asked to leave this silo, by type and outcome");
+    private readonly Counter<long> moves = meters
+        .Create("Quark.Version.Orleans")
+        .CreateCounter<long>(
+            "qvt.grain.moves",
+            description: "Grains that were asked to leave this silo, by type and outcome"
+        );
 
     private readonly ConcurrentDictionary<GrainId, long> restsUntilMs = new();
     private readonly ConcurrentDictionary<Activation, bool> underWay = new();
@@ -58,23 +71,32 @@ internal sealed class GrainMover(
     }
 
     /// <summary>
-    /// Silos that do not know of the drain keep sending grains, so this silo may never be empty. It may stop when the grains that it
-    /// had at the start, and those that came until the drain was known, have had their turn.
+    /// Silos that do not know of the drain keep sending grains, so this silo may never be empty. It may stop when the
+    /// grains that it had at the start, and those that came until the drain was known, have had their turn.
     /// </summary>
     private bool MayStop()
     {
         knownSinceMs ??= link.Lease.IsAnnouncingDrain ? null : Environment.TickCount64;
-        return knownSinceMs is { } known && underWay.Keys.All(grain => grain.CameMs > known) && unlogged.IsEmpty
+        return knownSinceMs is { } known
+            && underWay.Keys.All(grain => grain.CameMs > known)
+            && unlogged.IsEmpty
             && activations.All.All(grain => grain.CameMs > known || restsUntilMs.ContainsKey(grain.Id));
     }
 
     private async Task MoveRoundAsync(CancellationToken cancel)
     {
-        Activation[] due = [.. candidates.Take().Where(grain => IsDue(grain) && !underWay.ContainsKey(grain)).OrderBy(grain => grain.LastCallMs)];
+        Activation[] due =
+        [
+            .. candidates
+                .Take()
+                .Where(grain => IsDue(grain) && !underWay.ContainsKey(grain))
+                .OrderBy(grain => grain.LastCallMs),
+        ];
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = options.Value.MovesAtOnce };
         await Parallel.ForEachAsync(due, atOnce, async (grain, _) =>
         {
-            // An enumeration may never end, so grains that wait for the end of their sessions must not hold up the others.
+            // An enumeration may never end, so grains that wait for the end of their sessions must not hold up the
+            // others.
             bool waitsForSessions = grain.Work.UsesSessions && !grain.IsIdle;
             Task move = MoveAndCountAsync(grain, cancel);
             await (waitsForSessions ? Task.CompletedTask : move);
@@ -85,7 +107,8 @@ internal sealed class GrainMover(
     {
         underWay[grain] = true;
         // A drain may be cancelled, or a rollout rolled back, in the middle of a round.
-        MoveOutcome? outcome = !cancel.IsCancellationRequested && MayMove(grain) ? await MoveAsync(grain, cancel) : null;
+        MoveOutcome? outcome =
+            !cancel.IsCancellationRequested && MayMove(grain) ? await MoveAsync(grain, cancel) : null;
         if (outcome is { } ended)
         {
             unlogged.Enqueue(ended);
@@ -108,24 +131,34 @@ internal sealed class GrainMover(
         if (outcomes.Count > 0)
         {
             int Count(MoveOutcome outcome) => outcomes.Count(each => each == outcome);
-            logger.Log(Count(MoveOutcome.Moved) == outcomes.Count ? LogLevel.Information : LogLevel.Warning,
+            logger.Log(
+                Count(MoveOutcome.Moved) == outcomes.Count ? LogLevel.Information : LogLevel.Warning,
                 "Grains left this silo: {Moved} moved, {Deactivated} deactivated, {Stuck} stuck",
-                Count(MoveOutcome.Moved), Count(MoveOutcome.Deactivated), Count(MoveOutcome.Stuck));
+                Count(MoveOutcome.Moved),
+                Count(MoveOutcome.Deactivated),
+                Count(MoveOutcome.Stuck)
+            );
         }
     }
 
     // A grain that ends by itself may have a bad state, which must not travel.
     private bool IsDue(Activation grain) =>
-        grain is { WasActivated: true, IsLeaving: false } && !destinations.IsHeld(grain) && destinations.IsMisplaced(grain);
+        grain is { WasActivated: true, IsLeaving: false }
+        && !destinations.IsHeld(grain)
+        && destinations.IsMisplaced(grain);
 
     // With an old snapshot, this silo could send back the grains that others send here.
-    private bool MayMove(Activation grain) => IsDue(grain) && (link.IsDraining || link.Watch.IsLive) && !restsUntilMs.ContainsKey(grain.Id);
+    private bool MayMove(Activation grain) =>
+        IsDue(grain) && (link.IsDraining || link.Watch.IsLive) && !restsUntilMs.ContainsKey(grain.Id);
 
     private bool MayLeaveNow(Activation grain) =>
         MayMove(grain) && !MayHang(grain) && (grain.IsIdle || !grain.Work.UsesSessions || destinations.IsUrgent(grain));
 
-    // HungCalls ends such a grain later. A migration that began now could time out before that, and leave the grain's address here.
-    private bool MayHang(Activation grain) => grain is { CallsInFlight: > 0, Work.HasSessions: false } && link.IsRolledBack(grain.Class)
+    // HungCalls ends such a grain later.
+    // A migration that began now could time out before that, and leave the grain's address here.
+    private bool MayHang(Activation grain) =>
+        grain is { CallsInFlight: > 0, Work.HasSessions: false }
+        && link.IsRolledBack(grain.Class)
         && Environment.TickCount64 - grain.LastCallMs >= options.Value.MoveTimeout.TotalMilliseconds / 2;
 
     /// <summary>Null if the grain stays.</summary>
@@ -159,12 +192,18 @@ internal sealed class GrainMover(
         }
         if (outcome == MoveOutcome.Stuck)
         {
-            logger.LogWarning("The grain {Grain} did not leave in time; {Calls} of its calls still run", grain.Id, grain.CallsInFlight);
+            logger.LogWarning(
+                "The grain {Grain} did not leave in time; {Calls} of its calls still run",
+                grain.Id,
+                grain.CallsInFlight
+            );
         }
         return outcome;
     }
 
-    /// <summary>Orleans does not say how a migration ended, but it caches the new address only if the other silo took the grain.</summary>
+    /// <summary>
+    /// Orleans does not say how a migration ended, but it caches the new address only if the other silo took the grain.
+    /// </summary>
     private bool WasAccepted(Activation grain) =>
         directory.Value is { CachingStrategy: GrainDirectoryOptions.CachingStrategyType.None } or { CacheSize: <= 0 }
         || (cache.LookUp(grain.Id, out GrainAddress? address, out _) && !local.SiloAddress.Equals(address.SiloAddress));
@@ -172,5 +211,6 @@ internal sealed class GrainMover(
     private void Rest(Activation grain) => restsUntilMs[grain.Id] = Environment.TickCount64 + RestMs;
 
     private bool MustEndHere(Activation grain) =>
-        link.IsDraining && (!destinations.HasOffer(grain) || Environment.TickCount64 - drainsSinceMs > NewSiloPatienceMs);
+        link.IsDraining
+        && (!destinations.HasOffer(grain) || Environment.TickCount64 - drainsSinceMs > NewSiloPatienceMs);
 }

@@ -9,14 +9,22 @@ namespace Quark.Version.Orleans;
 /// <summary>
 /// Rescues the grains of a version that was rolled back from calls that hang.
 ///
-/// Orleans ends no grain while one of its calls runs. So this class deactivates the grain, and then stops waiting for the call. The
-/// call is then over for Orleans, and the grain's next call activates it on a silo of the current version.
+/// Orleans ends no grain while one of its calls runs.
+/// So this class deactivates the grain, and then stops waiting for the call.
+/// The call is then over for Orleans, and the grain's next call activates it on a silo of the current version.
 ///
-/// This fails if the grain blocks its thread. The silo then logs that it must be stopped, and its stop does not wait for such grains.
+/// This fails if the grain blocks its thread.
+/// The silo then logs that it must be stopped, and its stop does not wait for such grains.
 /// </summary>
 internal sealed class HungCalls(
-    IServiceProvider services, GrainClasses classes, Activations activations, TrackerLink link, SiloRecord record,
-    IOptions<QuarkVersionOptions> options, ILogger<HungCalls> logger) : IHostedService, IDisposable
+    IServiceProvider services,
+    GrainClasses classes,
+    Activations activations,
+    TrackerLink link,
+    SiloRecord record,
+    IOptions<QuarkVersionOptions> options,
+    ILogger<HungCalls> logger
+) : IHostedService, IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
@@ -39,7 +47,9 @@ internal sealed class HungCalls(
             if (!work.IsCompleted && await Task.WhenAny(work, call.Task) != work)
             {
                 work.Ignore();
-                throw new TimeoutException($"The call {context.MethodName} of {context.TargetId} hangs in this build, which was rolled back");
+                throw new TimeoutException(
+                    $"The call {context.MethodName} of {context.TargetId} hangs in this build, which was rolled back"
+                );
             }
             await work;
         }
@@ -55,7 +65,10 @@ internal sealed class HungCalls(
         return Task.CompletedTask;
     }
 
-    /// <summary>The host calls this just before it stops the silo. Only who stops the silo can cut Orleans' wait for grains short.</summary>
+    /// <summary>
+    /// The host calls this just before it stops the silo.
+    /// Only who stops the silo can cut Orleans' wait for grains short.
+    /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         if (!classes.All.Any(link.IsRolledBack))
@@ -80,7 +93,10 @@ internal sealed class HungCalls(
 
     private bool OnlyHungGrainsAreLeft()
     {
-        HashSet<GrainId> hung = [.. givenUpMs.Keys.Where(grain => !grain.Deactivated.IsCompleted).Select(grain => grain.GrainId)];
+        HashSet<GrainId> hung =
+        [
+            .. givenUpMs.Keys.Where(grain => !grain.Deactivated.IsCompleted).Select(grain => grain.GrainId),
+        ];
         return hung.Count > 0 && activations.All.All(grain => hung.Contains(grain.Id));
     }
 
@@ -96,9 +112,14 @@ internal sealed class HungCalls(
         }
     }
 
-    // If a grain needs more than Orleans' DeactivationTimeout to end, it stays in the directory. So its other calls get little time.
-    private bool IsOverdue(Call call) => call.IsOlderThan(options.Value.HangTime)
-        || (givenUpMs.TryGetValue(call.Grain, out long sinceMs) && Environment.TickCount64 - sinceMs > options.Value.StopGrace.TotalMilliseconds);
+    // If a grain needs more than Orleans' DeactivationTimeout to end, it stays in the directory.
+    // So its other calls get little time.
+    private bool IsOverdue(Call call) =>
+        call.IsOlderThan(options.Value.HangTime)
+        || (
+            givenUpMs.TryGetValue(call.Grain, out long sinceMs)
+            && Environment.TickCount64 - sinceMs > options.Value.StopGrace.TotalMilliseconds
+        );
 
     private void GiveUpOverdueCalls()
     {
@@ -108,7 +129,12 @@ internal sealed class HungCalls(
             if (!call.Task.IsCompleted && IsOverdue(call) && link.IsRolledBack(call.Class))
             {
                 // In the other order, the grain would begin its next call, and hang again.
-                call.Grain.Deactivate(new(DeactivationReasonCode.ActivationUnresponsive, "A call hangs, and the grain's version was rolled back."));
+                call.Grain.Deactivate(
+                    new(
+                        DeactivationReasonCode.ActivationUnresponsive,
+                        "A call hangs, and the grain's version was rolled back."
+                    )
+                );
                 givenUpMs.TryAdd(call.Grain, Environment.TickCount64);
                 call.SetResult();
                 count++;
@@ -116,7 +142,10 @@ internal sealed class HungCalls(
         }
         if (count > 0)
         {
-            logger.LogWarning("Gave up {Calls} calls that hang in a version that was rolled back, and deactivated their grains", count);
+            logger.LogWarning(
+                "Gave up {Calls} calls that hang in a version that was rolled back, and deactivated their grains",
+                count
+            );
         }
     }
 
@@ -136,13 +165,18 @@ internal sealed class HungCalls(
         }
         if (stuck > 0 && !wasStopAsked)
         {
-            logger.LogError("Stop the silo {Silo}. Its version was rolled back, but {Grains} grains hang and cannot leave it", record.Id, stuck);
+            logger.LogError(
+                "Stop the silo {Silo}. Its version was rolled back, but {Grains} grains hang and cannot leave it",
+                record.Id,
+                stuck
+            );
         }
         wasStopAsked = stuck > 0;
     }
 
     /// <summary>Its task completes when the call is given up.</summary>
-    private sealed class Call(IIncomingGrainCallContext context, GrainClass grainClass) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Call(IIncomingGrainCallContext context, GrainClass grainClass)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         private readonly long beganMs = Environment.TickCount64;
 
@@ -153,6 +187,7 @@ internal sealed class HungCalls(
 
         public GrainClass Class => grainClass;
 
-        public bool IsOlderThan(TimeSpan time) => Environment.TickCount64 - beganMs >= Math.Max(time.TotalMilliseconds, ownTime.TotalMilliseconds);
+        public bool IsOlderThan(TimeSpan time) =>
+            Environment.TickCount64 - beganMs >= Math.Max(time.TotalMilliseconds, ownTime.TotalMilliseconds);
     }
 }

@@ -1,6 +1,9 @@
 namespace Quark.Version.Orleans;
 
-/// <summary>This silo's part in drains and rollouts. It is a service of the silo's host. It reads only memory, so you may ask often.</summary>
+/// <summary>
+/// This silo's part in drains and rollouts. It is a service of the silo's host.
+/// It reads only memory, so you may ask often.
+/// </summary>
 public interface IQuarkSilo
 {
     /// <summary>While no tracker answers, this follows the last snapshot.</summary>
@@ -28,7 +31,9 @@ public enum SiloState
     /// <summary>The silo gets no grains until an operator uncordons it.</summary>
     Staged,
 
-    /// <summary>The silo's build or its version of a grain type was rolled back, and other silos can take these grains.</summary>
+    /// <summary>
+    /// The silo's build or its version of a grain type was rolled back, and other silos can take these grains.
+    /// </summary>
     RolledBack,
 
     /// <summary>The tracker has told the silo to give its grains away. The silo may be empty already.</summary>

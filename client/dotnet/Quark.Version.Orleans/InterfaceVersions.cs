@@ -12,11 +12,16 @@ namespace Quark.Version.Orleans;
 /// the grain there, and starts it on a compatible silo. So the calls of a new build move grains, whatever its share.
 /// </summary>
 internal sealed class InterfaceVersions(
-    IServiceProvider services, GrainClasses classes, TrackerLink link, SiloChoice choice)
+    IServiceProvider services,
+    GrainClasses classes,
+    TrackerLink link,
+    SiloChoice choice
+)
 {
     // Lazy, because Orleans makes its manifest provider from services that need this one.
-    private readonly Lazy<IClusterManifestProvider> manifests =
-        new(services.GetRequiredService<IClusterManifestProvider>);
+    private readonly Lazy<IClusterManifestProvider> manifests = new(
+        services.GetRequiredService<IClusterManifestProvider>
+    );
 
     private readonly ConditionalWeakTable<GrainManifest, string[]> typesThatDiffer = [];
 
@@ -48,9 +53,11 @@ internal sealed class InterfaceVersions(
             return [];
         }
 
-        return manifests.Value.Current.Silos
-            .Where(silo => choice.BuildOn(silo.Key) is { Record.Standing: V1.Standing.Proven } build
-                && build.Service.Name == own.Service.Name)
+        return manifests
+            .Value.Current.Silos.Where(silo =>
+                choice.BuildOn(silo.Key) is { Record.Standing: V1.Standing.Proven } build
+                && build.Service.Name == own.Service.Name
+            )
             .SelectMany(silo => TypesThatDifferIn(silo.Value))
             .Distinct();
     }
@@ -65,8 +72,8 @@ internal sealed class InterfaceVersions(
         return
         [
             .. from grain in own.Grains
-               where classes.Find(grain.Key) is { IsWorker: false } && InterfacesOf(grain.Value).Any(Differs)
-               select GrainClasses.ActorType(grain.Key),
+            where classes.Find(grain.Key) is { IsWorker: false } && InterfacesOf(grain.Value).Any(Differs)
+            select GrainClasses.ActorType(grain.Key),
         ];
     }
 }

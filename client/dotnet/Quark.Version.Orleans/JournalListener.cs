@@ -18,11 +18,13 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
     private const string EventName = "LogWarningCaughtUserCodeException";
 
     // Only applications with journals have this assembly. Of these two types, only the interface is public.
-    private static readonly Type? ProtocolInterface =
-        Type.GetType("Orleans.EventSourcing.ILogConsistencyProtocolServices, Orleans.EventSourcing");
+    private static readonly Type? ProtocolInterface = Type.GetType(
+        "Orleans.EventSourcing.ILogConsistencyProtocolServices, Orleans.EventSourcing"
+    );
 
-    private static readonly Type? Protocol =
-        Type.GetType("Orleans.Runtime.LogConsistency.ProtocolServices, Orleans.EventSourcing");
+    private static readonly Type? Protocol = Type.GetType(
+        "Orleans.Runtime.LogConsistency.ProtocolServices, Orleans.EventSourcing"
+    );
 
     /// <summary>The silo can run journals, but they do not take their loggers from this class.</summary>
     public bool MissesJournals =>
@@ -34,16 +36,20 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<JournalListener>();
-        if (ProtocolInterface is null || !HasEvent(Protocol, EventName)
+        if (
+            ProtocolInterface is null
+            || !HasEvent(Protocol, EventName)
             || !HasConstructorWith(Protocol, typeof(IGrainContext), typeof(ILoggerFactory))
-            || services.Any(IsFactoryOfApplication))
+            || services.Any(IsFactoryOfApplication)
+        )
         {
             return;
         }
 
         MethodInfo make = typeof(JournalListener).GetMethod(nameof(MakeProtocol))!.MakeGenericMethod(ProtocolInterface);
         services.AddSingleton(FactoryType, provider =>
-            make.CreateDelegate(FactoryType, provider.GetRequiredService<JournalListener>()));
+            make.CreateDelegate(FactoryType, provider.GetRequiredService<JournalListener>())
+        );
     }
 
     public TProtocol MakeProtocol<TProtocol>(IGrainContext grain) =>
@@ -51,9 +57,11 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
 
     protected override void Hear(Exception error, IEnumerable<KeyValuePair<string, object?>> values)
     {
-        if (Services.GetRequiredService<IGrainContextAccessor>().GrainContext is not { } context
+        if (
+            Services.GetRequiredService<IGrainContextAccessor>().GrainContext is not { } context
             || Services.GetRequiredService<Activations>().Find(context) is not { WasActivated: true } grain
-            || IsReadingStorage())
+            || IsReadingStorage()
+        )
         {
             return;
         }
@@ -65,7 +73,8 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
     }
 
     private static bool IsFactoryOfApplication(ServiceDescriptor service) =>
-        service.ServiceType == FactoryType && !service.IsKeyedService
+        service.ServiceType == FactoryType
+        && !service.IsKeyedService
         && service.ImplementationFactory?.Method.Module != Protocol!.Module;
 
     /// <summary>
@@ -75,7 +84,8 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
     private static bool IsReadingStorage()
     {
         // The compiler turns an async method into a type with a name such as "<ReadAsync>d__14".
-        string? innermost = new StackTrace().GetFrames()
+        string? innermost = new StackTrace()
+            .GetFrames()
             .Select(frame => frame.GetMethod()?.DeclaringType?.Name)
             .FirstOrDefault(name => name?.Contains(">d__", StringComparison.Ordinal) == true);
         return innermost?.StartsWith("<ReadAsync>", StringComparison.Ordinal) == true;

@@ -30,31 +30,37 @@ internal abstract class LogListener(IServiceProvider services, string eventName)
 
     public void AddProvider(ILoggerProvider provider) => application.AddProvider(provider);
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     /// <summary>An event has the name of the private method that logs it.</summary>
     protected static bool HasEvent(Type? part, string name) =>
         part?.GetMember(name, BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance).Length > 0;
 
     protected static bool HasConstructorWith(Type? part, params Type[] parameters) =>
-        part is not null && part.GetConstructors().Any(constructor =>
-            !parameters.Except(constructor.GetParameters().Select(each => each.ParameterType)).Any());
+        part is not null
+        && part.GetConstructors()
+            .Any(constructor =>
+                !parameters.Except(constructor.GetParameters().Select(each => each.ParameterType)).Any()
+            );
 
     /// <summary>Runs on the thread that logs the event, before Orleans goes on.</summary>
     protected abstract void Hear(Exception error, IEnumerable<KeyValuePair<string, object?>> values);
 
     private sealed class ListeningLogger(LogListener listener, string eventName, ILogger inner) : ILogger
     {
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => inner.BeginScope(state);
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => inner.BeginScope(state);
 
         public bool IsEnabled(LogLevel logLevel) =>
             logLevel is LogLevel.Warning or LogLevel.Error || inner.IsEnabled(logLevel);
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (inner.IsEnabled(logLevel))
             {

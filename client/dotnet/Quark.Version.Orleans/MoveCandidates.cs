@@ -3,12 +3,18 @@ using System.Collections.Concurrent;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Finds the grains that should move. It looks at all grains only when the cluster has changed, or while the silo drains.
+/// Finds the grains that should move.
+/// It looks at all grains only when the cluster has changed, or while the silo drains.
 /// In between, it looks at those that are new or have changed, and now and then at those whose move was put off.
 /// </summary>
 internal sealed class MoveCandidates(
-    Activations activations, Destinations destinations, StayingGrains staying, TrackerLink link, IClusterMembershipService membership,
-    IClusterManifestProvider manifests)
+    Activations activations,
+    Destinations destinations,
+    StayingGrains staying,
+    TrackerLink link,
+    IClusterMembershipService membership,
+    IClusterManifestProvider manifests
+)
 {
     private const long RetryMs = 30_000;
 
@@ -17,7 +23,10 @@ internal sealed class MoveCandidates(
     private HashSet<string> typesWithDestination = [];
     private long nextRetryMs;
 
-    /// <summary>Offers the grain again after a while, even if nothing changes. A busy grain comes next round, or it would miss idle moments.</summary>
+    /// <summary>
+    /// Offers the grain again after a while, even if nothing changes.
+    /// A busy grain comes next round, or it would miss idle moments.
+    /// </summary>
     public void PutOff(Activation grain, bool isBusy)
     {
         if (isBusy)
@@ -45,9 +54,13 @@ internal sealed class MoveCandidates(
         {
             seenCluster = cluster;
             putOff.Clear();
-            typesWithDestination = destinations.TypesWithDestination(
-                [.. membership.CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress)]);
-            Activation[] misplaced = typesWithDestination.Count > 0 || link.IsClosed ? [.. activations.All.Where(IsCandidate)] : [];
+            typesWithDestination = destinations.TypesWithDestination([
+                .. membership
+                    .CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active)
+                    .Select(silo => silo.SiloAddress),
+            ]);
+            Activation[] misplaced =
+                typesWithDestination.Count > 0 || link.IsClosed ? [.. activations.All.Where(IsCandidate)] : [];
             staying.Find(typesWithDestination);
             return misplaced;
         }
@@ -60,5 +73,6 @@ internal sealed class MoveCandidates(
     }
 
     private bool IsCandidate(Activation grain) =>
-        (grain.FoundSiloClosed || typesWithDestination.Contains(grain.Class.ActorType)) && destinations.IsMisplaced(grain);
+        (grain.FoundSiloClosed || typesWithDestination.Contains(grain.Class.ActorType))
+        && destinations.IsMisplaced(grain);
 }

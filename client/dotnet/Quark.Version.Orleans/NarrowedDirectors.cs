@@ -5,12 +5,15 @@ using Orleans.Runtime.Placement;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// The services in which Orleans looks up the directors of placements and of placement filters. Each director is wrapped when Orleans
-/// asks for it, so it does not matter whether the application adds its own before or after this package.
+/// The services in which Orleans looks up the directors of placements and of placement filters.
+/// Each director is wrapped when Orleans asks for it, so it does not matter whether the application adds its own before
+/// or after this package.
 /// </summary>
 internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServiceProvider
 {
-    /// <summary>In the request context of a migration or a call: the silo that the package has chosen for it before.</summary>
+    /// <summary>
+    /// In the request context of a migration or a call: the silo that the package has chosen for it before.
+    /// </summary>
     public const string DestinationKey = "qvt.destination";
 
     private readonly SiloChoice choice = services.GetRequiredService<SiloChoice>();
@@ -19,38 +22,60 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
     public object? GetService(Type serviceType) => services.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) =>
-        ((IKeyedServiceProvider)services).GetKeyedService(serviceType, serviceKey) is { } service ? Wrap(service) : null;
+        ((IKeyedServiceProvider)services).GetKeyedService(serviceType, serviceKey) is { } service
+            ? Wrap(service)
+            : null;
 
-    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) => Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+        Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
 
-    private object Wrap(object service) => service switch
-    {
-        IPlacementDirector director => new Director(director, choice, workers),
-        IPlacementFilterDirector => services.GetRequiredService<NarrowedFilters>(),
-        _ => service,
-    };
-
-    private sealed class Director(IPlacementDirector inner, SiloChoice choice, StatelessWorkers workers) : IPlacementDirector
-    {
-        public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    private object Wrap(object service) =>
+        service switch
         {
-            // The entry is removed, so that it cannot reach calls to other grains. The silo may have begun to drain meanwhile.
-            if (target.RequestContextData is { } data && data.Remove(DestinationKey, out object? value) && value is SiloAddress chosen
-                && context.GetCompatibleSilos(target).Contains(chosen) && choice.Narrow(target.GrainIdentity, [chosen]).Silos.Length > 0)
+            IPlacementDirector director => new Director(director, choice, workers),
+            IPlacementFilterDirector => services.GetRequiredService<NarrowedFilters>(),
+            _ => service,
+        };
+
+    private sealed class Director(IPlacementDirector inner, SiloChoice choice, StatelessWorkers workers)
+        : IPlacementDirector
+    {
+        public Task<SiloAddress> OnAddActivation(
+            PlacementStrategy strategy,
+            PlacementTarget target,
+            IPlacementContext context
+        )
+        {
+            // The entry is removed, so that it cannot reach calls to other grains.
+            // The silo may have begun to drain meanwhile.
+            if (
+                target.RequestContextData is { } data
+                && data.Remove(DestinationKey, out object? value)
+                && value is SiloAddress chosen
+                && context.GetCompatibleSilos(target).Contains(chosen)
+                && choice.Narrow(target.GrainIdentity, [chosen]).Silos.Length > 0
+            )
             {
                 return Task.FromResult(chosen);
             }
             return inner.OnAddActivation(strategy, target, new NarrowedContext(context, (grain, compatible) =>
-            {
-                // Stateless workers are in no directory.
-                SiloAddress[] allowed = strategy.IsUsingGrainDirectory ? choice.Narrow(grain, compatible).Silos : workers.Narrow(grain, compatible);
-                return allowed.Length == 0 ? compatible : IsSentToHiddenSilo(target, allowed) ? WithoutLocal(allowed, context) : allowed;
-            }));
+                {
+                    // Stateless workers are in no directory.
+                    SiloAddress[] allowed = strategy.IsUsingGrainDirectory
+                        ? choice.Narrow(grain, compatible).Silos
+                        : workers.Narrow(grain, compatible);
+                    return allowed.Length == 0 ? compatible
+                        : IsSentToHiddenSilo(target, allowed) ? WithoutLocal(allowed, context)
+                        : allowed;
+                }));
         }
 
-        // Only a migration has no interface. Orleans drops the state of a migrating grain if the director chooses the grain's own silo.
-        private static bool IsSentToHiddenSilo(PlacementTarget target, SiloAddress[] allowed) => target.InterfaceType.IsDefault
-            && target.RequestContextData?.GetValueOrDefault(IPlacementDirector.PlacementHintKey) is SiloAddress hint && !allowed.Contains(hint);
+        // Only a migration has no interface.
+        // Orleans drops the state of a migrating grain if the director chooses the grain's own silo.
+        private static bool IsSentToHiddenSilo(PlacementTarget target, SiloAddress[] allowed) =>
+            target.InterfaceType.IsDefault
+            && target.RequestContextData?.GetValueOrDefault(IPlacementDirector.PlacementHintKey) is SiloAddress hint
+            && !allowed.Contains(hint);
 
         private static SiloAddress[] WithoutLocal(SiloAddress[] silos, IPlacementContext context) =>
             Array.FindAll(silos, silo => !silo.Equals(context.LocalSilo)) is { Length: > 0 } others ? others : silos;
@@ -58,19 +83,23 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
 }
 
 /// <summary>Shows a placement director only some of the compatible silos.</summary>
-internal sealed class NarrowedContext(IPlacementContext inner, Func<GrainId, SiloAddress[], SiloAddress[]> narrow) : IPlacementContext
+internal sealed class NarrowedContext(IPlacementContext inner, Func<GrainId, SiloAddress[], SiloAddress[]> narrow)
+    : IPlacementContext
 {
     public SiloAddress LocalSilo => inner.LocalSilo;
 
     public SiloStatus LocalSiloStatus => inner.LocalSiloStatus;
 
-    public SiloAddress[] GetCompatibleSilos(PlacementTarget target) => narrow(target.GrainIdentity, inner.GetCompatibleSilos(target));
+    public SiloAddress[] GetCompatibleSilos(PlacementTarget target) =>
+        narrow(target.GrainIdentity, inner.GetCompatibleSilos(target));
 
     public IReadOnlyDictionary<ushort, SiloAddress[]> GetCompatibleSilosWithVersions(PlacementTarget target)
     {
         var byVersion = inner.GetCompatibleSilosWithVersions(target);
         SiloAddress[] allowed = narrow(target.GrainIdentity, [.. byVersion.Values.SelectMany(silos => silos)]);
-        return byVersion.Select(version => (version.Key, Silos: version.Value.Intersect(allowed).ToArray()))
-            .Where(version => version.Silos.Length > 0).ToDictionary();
+        return byVersion
+            .Select(version => (version.Key, Silos: version.Value.Intersect(allowed).ToArray()))
+            .Where(version => version.Silos.Length > 0)
+            .ToDictionary();
     }
 }

@@ -4,19 +4,21 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Refuses the releases of Orleans with which the package cannot work.</summary>
 /// <remarks>
-/// Orleans 9.1 and older do not give the package the CancellationToken of each call. The next major release may rename the
-/// internal calls that the package recognizes by name.
+/// Orleans 9.1 and older do not give the package the CancellationToken of each call.
+/// The next major release may rename the internal calls that the package recognizes by name.
 /// </remarks>
 internal static class OrleansRelease
 {
 #if ORLEANS_9
-    private const string Least = "9.2", Beyond = "10";
+    private const string Least = "9.2",
+        Beyond = "10";
 #else
-    private const string Least = "10.0", Beyond = "11";
+    private const string Least = "10.0",
+        Beyond = "11";
 #endif
 
-    // Microsoft.Orleans.Server has no assembly of its own, but it brings the second one. If an application names an older Server,
-    // NuGet raises only the runtime to what this package needs, and says nothing.
+    // Microsoft.Orleans.Server has no assembly of its own, but it brings the second one. If an application names an
+    // older Server, NuGet raises only the runtime to what this package needs, and says nothing.
     private static readonly string[] Witnesses = ["Orleans.Runtime", "Orleans.Persistence.Memory"];
 
     public static void Check()
@@ -34,13 +36,22 @@ internal static class OrleansRelease
     {
         if (version.CompareTo(ActorVersion.Parse(Least)) < 0 || version.CompareTo(ActorVersion.Parse(Beyond)) >= 0)
         {
-            throw new NotSupportedException($"This build of Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, and {assembly} has the "
-                + $"version {version}. Give all Microsoft.Orleans packages of the application the same version");
+            throw new NotSupportedException(
+                $"This build of Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, and {assembly} has the "
+                    + $"version {version}. Give all Microsoft.Orleans packages of the application the same version"
+            );
         }
     }
 
-    // Only the informational version has the minor number. It looks like "10.2.2. Commit Hash: a5758887" or "10.3.0-rc.1. Commit Hash: a5758887".
+    // Only the informational version has the minor number. It looks like "10.2.2.
+    // Commit Hash: a5758887" or "10.3.0-rc.1. Commit Hash: a5758887".
     private static ActorVersion? ReleaseOf(Assembly assembly) =>
-        assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split(' ', '-', '+')[0].TrimEnd('.') is { } text
-        && ActorVersion.TryParse(text, out ActorVersion? version) ? version : null;
+        assembly
+            .GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+            ?.InformationalVersion.Split(' ', '-', '+')[0]
+            .TrimEnd('.')
+            is { } text
+        && ActorVersion.TryParse(text, out ActorVersion? version)
+            ? version
+            : null;
 }

@@ -5,17 +5,24 @@ using Orleans.Metadata;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Logs what is likely to spoil a release: a version that does not tell builds apart, an interface version that rises, and grains that
-/// the early steps cannot judge.
+/// Logs what is likely to spoil a release: a version that does not tell builds apart, an interface version that rises,
+/// and grains that the early steps cannot judge.
 /// </summary>
 internal sealed class ReleaseWarnings(
-    GrainClasses classes, SiloCode code, TrackerLink link, FragileGrains fragile, IClusterManifestProvider manifests,
-    IOptions<QuarkVersionOptions> options, ILogger<ReleaseWarnings> logger) : ILifecycleParticipant<ISiloLifecycle>
+    GrainClasses classes,
+    SiloCode code,
+    TrackerLink link,
+    FragileGrains fragile,
+    IClusterManifestProvider manifests,
+    IOptions<QuarkVersionOptions> options,
+    ILogger<ReleaseWarnings> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly CancellationTokenSource stop = new();
     private readonly HashSet<(ulong Rollout, GrainInterfaceType Interface)> warned = [];
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<ReleaseWarnings>(ServiceLifecycleStage.Active, StartAsync, _ => stop.CancelAsync());
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe<ReleaseWarnings>(ServiceLifecycleStage.Active, StartAsync, _ => stop.CancelAsync());
 
     private Task StartAsync(CancellationToken cancel)
     {
@@ -30,17 +37,34 @@ internal sealed class ReleaseWarnings(
 
     private void WarnOfVersions(VersionSource source)
     {
-        foreach (var (assembly, version) in classes.All.Select(grainClass => (grainClass.Type.Assembly, grainClass.Version)).Distinct())
+        foreach (
+            var (assembly, version) in classes
+                .All.Select(grainClass => (grainClass.Type.Assembly, grainClass.Version))
+                .Distinct()
+        )
         {
             if (source.Read(assembly) is null)
             {
-                logger.LogWarning("{Assembly} has no {Source} version such as 2.1.0, so its grains have its assembly version {Version}",
-                    assembly.GetName().Name, source, version);
+                logger.LogWarning(
+                    "{Assembly} has no {Source} version such as 2.1.0, so its grains have its assembly version {Version}",
+                    assembly.GetName().Name,
+                    source,
+                    version
+                );
             }
-            else if (source == VersionSource.Assembly && VersionSource.Informational.Read(assembly) is { } built && built.CompareTo(version) > 0)
+            else if (
+                source == VersionSource.Assembly
+                && VersionSource.Informational.Read(assembly) is { } built
+                && built.CompareTo(version) > 0
+            )
             {
-                logger.LogWarning("The grains of {Assembly} have the version {Version}, but its informational version is {Built}. The tracker cannot tell "
-                    + "builds with one version apart. To use the informational version, set the option VersionSource", assembly.GetName().Name, version, built);
+                logger.LogWarning(
+                    "The grains of {Assembly} have the version {Version}, but its informational version is {Built}. The tracker cannot tell "
+                        + "builds with one version apart. To use the informational version, set the option VersionSource",
+                    assembly.GetName().Name,
+                    version,
+                    built
+                );
             }
         }
     }
@@ -48,12 +72,22 @@ internal sealed class ReleaseWarnings(
     // The old silos decide which grains move, so their operator must read this before the rollout.
     private void NameTypesThatWait()
     {
-        string[] types = [.. classes.All.Where(grainClass => grainClass is { LivesInFields: true, IsWorker: false } && fragile.WaitForLastStep(grainClass))
-            .Select(grainClass => grainClass.ActorType).Order(StringComparer.Ordinal)];
+        string[] types =
+        [
+            .. classes
+                .All.Where(grainClass =>
+                    grainClass is { LivesInFields: true, IsWorker: false } && fragile.WaitForLastStep(grainClass)
+                )
+                .Select(grainClass => grainClass.ActorType)
+                .Order(StringComparer.Ordinal),
+        ];
         if (types.Length > 0)
         {
-            logger.LogInformation("Grains of {Types} have fields but no stored state, so a rollout moves them only in its last step. "
-                + "If a type loads its fields from a database, set RolloutMovesByType to All for it", string.Join(", ", types));
+            logger.LogInformation(
+                "Grains of {Types} have fields but no stored state, so a rollout moves them only in its last step. "
+                    + "If a type loads its fields from a database, set RolloutMovesByType to All for it",
+                string.Join(", ", types)
+            );
         }
     }
 
@@ -78,12 +112,22 @@ internal sealed class ReleaseWarnings(
         {
             foreach (var (name, version) in grainClass.Interfaces)
             {
-                if (link.IsTarget(grainClass) && link.RolloutOf(grainClass) is > 0 and ulong rollout
+                if (
+                    link.IsTarget(grainClass)
+                    && link.RolloutOf(grainClass) is > 0 and ulong rollout
                     && cluster.Silos.Values.Min(silo => InterfaceVersions.VersionIn(silo, name)) is { } oldest
-                    && oldest < version && warned.Add((rollout, name)))
+                    && oldest < version
+                    && warned.Add((rollout, name))
+                )
                 {
-                    logger.LogWarning("Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. Calls of a new method fail "
-                        + "on grains of the old version. First release the method, and then its callers", rollout, name, oldest, version);
+                    logger.LogWarning(
+                        "Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. Calls of a new method fail "
+                            + "on grains of the old version. First release the method, and then its callers",
+                        rollout,
+                        name,
+                        oldest,
+                        version
+                    );
                 }
             }
         }

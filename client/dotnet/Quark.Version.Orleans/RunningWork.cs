@@ -11,7 +11,9 @@ internal sealed class RunningWork
     private long nextSweepMs;
     private int timers;
 
-    /// <summary>The grain has had a transactional call or an enumeration. So each of its running calls may be one.</summary>
+    /// <summary>
+    /// The grain has had a transactional call or an enumeration. So each of its running calls may be one.
+    /// </summary>
     public bool UsesSessions { get; set; }
 
     /// <summary>A call has given the grain an observer. Nobody but the grain knows when it drops it.</summary>
@@ -49,7 +51,10 @@ internal sealed class RunningWork
             if (nowMs >= nextSweepMs)
             {
                 nextSweepMs = expiresMs;
-                sessions.Where(each => each.Value.ExpiresMs <= nowMs).ToList().ForEach(expired => sessions.Remove(expired.Key));
+                sessions
+                    .Where(each => each.Value.ExpiresMs <= nowMs)
+                    .ToList()
+                    .ForEach(expired => sessions.Remove(expired.Key));
             }
             sessions[session] = (expiresMs, writes || sessions.GetValueOrDefault(session).HasWritten);
         }

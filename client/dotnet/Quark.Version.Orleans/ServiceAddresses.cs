@@ -5,15 +5,25 @@ namespace Quark.Version.Orleans;
 
 /// <summary>
 /// Replaces Aspire's names of services, such as <c>https+http://_grpc.qvt</c>, by the addresses in the configuration.
-/// .NET's own resolver picks an address for each request, but the client must know all trackers, so that it can turn from a bad one.
+/// .NET's own resolver picks an address for each request, but the client must know all trackers, so that it can turn
+/// from a bad one.
 /// </summary>
 internal static partial class ServiceAddresses
 {
-    public static string? Resolve(string? endpoints, IConfiguration configuration) => endpoints is null
-        ? null
-        : string.Join(',', endpoints.Split(',', StringSplitOptions.TrimEntries).SelectMany(address => ResolveOne(address, configuration.GetSection("services"))));
+    public static string? Resolve(string? endpoints, IConfiguration configuration) =>
+        endpoints is null
+            ? null
+            : string.Join(
+                ',',
+                endpoints
+                    .Split(',', StringSplitOptions.TrimEntries)
+                    .SelectMany(address => ResolveOne(address, configuration.GetSection("services")))
+            );
 
-    [GeneratedRegex(@"^(?<schemes>https?(?:\+https?)?)://(?<host>(?:_(?<endpoint>[\w-]+)\.)?(?<service>[\w.-]+)(?<port>:[0-9]+)?)/?$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"^(?<schemes>https?(?:\+https?)?)://(?<host>(?:_(?<endpoint>[\w-]+)\.)?(?<service>[\w.-]+)(?<port>:[0-9]+)?)/?$",
+        RegexOptions.IgnoreCase
+    )]
     private static partial Regex ServiceForm();
 
     private static string[] ResolveOne(string address, IConfigurationSection services)
@@ -30,21 +40,26 @@ internal static partial class ServiceAddresses
         }
         IConfigurationSection service = services.GetSection(parts["service"].Value);
         string[] names = parts["endpoint"].Success ? [parts["endpoint"].Value] : ["default", .. schemes];
-        var found = from name in names
-                    from scheme in schemes
-                    select AddressesIn(service.GetSection(name), scheme);
-        return found.FirstOrDefault(addresses => addresses.Length > 0) ?? (parts["endpoint"].Success || service.Exists()
-            ? throw new ArgumentException($"Endpoints has \"{address}\", but the configuration has no such address in {service.Path}:{names[^1]}")
-            : asHostName);
+        var found = from name in names from scheme in schemes select AddressesIn(service.GetSection(name), scheme);
+        return found.FirstOrDefault(addresses => addresses.Length > 0)
+            ?? (
+                parts["endpoint"].Success || service.Exists()
+                    ? throw new ArgumentException(
+                        $"Endpoints has \"{address}\", but the configuration has no such address in {service.Path}:{names[^1]}"
+                    )
+                    : asHostName
+            );
     }
 
     /// <summary>The section is one address or a list. An address without a scheme fits every scheme.</summary>
     private static string[] AddressesIn(IConfigurationSection endpoint, string scheme) =>
-    [
-        .. from entry in endpoint.GetChildren().Prepend(endpoint)
-           where !string.IsNullOrEmpty(entry.Value)
-           let address = entry.Value!.Contains("://", StringComparison.Ordinal) ? entry.Value : $"{scheme}://{entry.Value}"
-           where address.StartsWith($"{scheme}://", StringComparison.OrdinalIgnoreCase)
-           select address,
-    ];
+        [
+            .. from entry in endpoint.GetChildren().Prepend(endpoint)
+            where !string.IsNullOrEmpty(entry.Value)
+            let address = entry.Value!.Contains("://", StringComparison.Ordinal)
+                ? entry.Value
+                : $"{scheme}://{entry.Value}"
+            where address.StartsWith($"{scheme}://", StringComparison.OrdinalIgnoreCase)
+            select address,
+        ];
 }

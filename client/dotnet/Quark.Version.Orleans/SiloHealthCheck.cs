@@ -2,10 +2,16 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>A missing tracker only degrades the silo. Otherwise an outage of the tracker would take all silos out of their load balancer.</summary>
+/// <summary>
+/// A missing tracker only degrades the silo.
+/// Otherwise an outage of the tracker would take all silos out of their load balancer.
+/// </summary>
 internal sealed class SiloHealthCheck(IQuarkSilo silo) : IHealthCheck
 {
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context,
+        CancellationToken cancellationToken = default
+    )
     {
         var (state, isConnected) = (silo.State, silo.IsConnected);
         HealthStatus status = state switch
@@ -15,6 +21,11 @@ internal sealed class SiloHealthCheck(IQuarkSilo silo) : IHealthCheck
             SiloState.Serving or SiloState.Cordoned => HealthStatus.Degraded,
             _ => context.Registration.FailureStatus,
         };
-        return Task.FromResult(new HealthCheckResult(status, isConnected || state == SiloState.Disabled ? $"{state}" : $"{state}, not connected to a tracker"));
+        return Task.FromResult(
+            new HealthCheckResult(
+                status,
+                isConnected || state == SiloState.Disabled ? $"{state}" : $"{state}, not connected to a tracker"
+            )
+        );
     }
 }

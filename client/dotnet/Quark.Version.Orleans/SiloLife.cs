@@ -6,9 +6,17 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Ties the tracker to the start and the stop of the silo.</summary>
 internal sealed class SiloLife(
-    TrackerLink link, GrainMover mover, Activations activations, StatelessWorkers workers, GrainClasses classes, IClusterMembershipService membership,
-    ILocalSiloDetails local, IOptions<QuarkVersionOptions> options, IOptions<SiloMessagingOptions> messaging, ILogger<SiloLife> logger)
-    : ILifecycleParticipant<ISiloLifecycle>
+    TrackerLink link,
+    GrainMover mover,
+    Activations activations,
+    StatelessWorkers workers,
+    GrainClasses classes,
+    IClusterMembershipService membership,
+    ILocalSiloDetails local,
+    IOptions<QuarkVersionOptions> options,
+    IOptions<SiloMessagingOptions> messaging,
+    ILogger<SiloLife> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly CancellationTokenSource stop = new();
     private Task moving = Task.CompletedTask;
@@ -16,21 +24,38 @@ internal sealed class SiloLife(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // The record is there before the silo joins Orleans. Otherwise others would take it for a silo without the package.
-        lifecycle.Subscribe<TrackerLink>(ServiceLifecycleStage.RuntimeInitialize - 1, link.JoinAsync, _ => link.DisposeAsync().AsTask());
+        // The record is there before the silo joins Orleans.
+        // Otherwise others would take it for a silo without the package.
+        lifecycle.Subscribe<TrackerLink>(ServiceLifecycleStage.RuntimeInitialize - 1, link.JoinAsync, _ =>
+            link.DisposeAsync().AsTask()
+        );
         // Stages stop in reverse order, so the grains move while all of Orleans still runs.
         lifecycle.Subscribe<GrainMover>(ServiceLifecycleStage.Last, StartAsync, DrainAsync);
-        lifecycle.Subscribe<SiloLife>(ServiceLifecycleStage.BecomeActive - 1, _ => Task.CompletedTask, PassCallsOnAsync);
+        lifecycle.Subscribe<SiloLife>(
+            ServiceLifecycleStage.BecomeActive - 1,
+            _ => Task.CompletedTask,
+            PassCallsOnAsync
+        );
     }
 
     /// <summary>The last silo has nowhere to send grains or calls.</summary>
-    private bool IsLast => membership.CurrentSnapshot.Members.Values.All(silo => silo.Status == SiloStatus.Dead || silo.SiloAddress.Equals(local.SiloAddress));
+    private bool IsLast =>
+        membership.CurrentSnapshot.Members.Values.All(silo =>
+            silo.Status == SiloStatus.Dead || silo.SiloAddress.Equals(local.SiloAddress)
+        );
 
     private async Task StartAsync(CancellationToken cancel)
     {
-        foreach (string type in options.Value.RolloutMovesByType.Keys.Where(type => classes.Find(GrainType.Create(type)) is null))
+        foreach (
+            string type in options.Value.RolloutMovesByType.Keys.Where(type =>
+                classes.Find(GrainType.Create(type)) is null
+            )
+        )
         {
-            logger.LogWarning("RolloutMovesByType names {Type}, but this silo has no such grain type. The type of HelloGrain is hello", type);
+            logger.LogWarning(
+                "RolloutMovesByType names {Type}, but this silo has no such grain type. The type of HelloGrain is hello",
+                type
+            );
         }
         if (!options.Value.HasWebPort)
         {
@@ -68,7 +93,9 @@ internal sealed class SiloLife(
         link.BeginToStop();
         workers.FollowChange();
         activations.Alarm.Ring();
-        await moving.WaitAsync(IsLast ? TimeSpan.Zero : options.Value.DrainTime, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await moving
+            .WaitAsync(IsLast ? TimeSpan.Zero : options.Value.DrainTime, cancel)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await stop.CancelAsync();
         await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await moving;
@@ -79,7 +106,10 @@ internal sealed class SiloLife(
         link.Lease.Advance(V1.SiloStatus.ShuttingDown);
     }
 
-    /// <summary>Orleans has told silos and clients that this silo shuts down, and has waited a while. This waits for the rest of <c>StopGrace</c>.</summary>
+    /// <summary>
+    /// Orleans has told silos and clients that this silo shuts down, and has waited a while.
+    /// This waits for the rest of <c>StopGrace</c>.
+    /// </summary>
     private async Task PassCallsOnAsync(CancellationToken cancel)
     {
         TimeSpan rest = options.Value.StopGrace - messaging.Value.WaitForMessageToBeQueuedForOutboundTime;

@@ -5,7 +5,12 @@ using Quark.Version.V1;
 namespace Quark.Version.Orleans;
 
 /// <summary>How this silo describes itself to the tracker.</summary>
-internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, SiloCode code, IOptions<QuarkVersionOptions> options)
+internal sealed class SiloRecord(
+    ILocalSiloDetails local,
+    GrainClasses classes,
+    SiloCode code,
+    IOptions<QuarkVersionOptions> options
+)
 {
     private const string AddressLabel = "orleans.silo";
     private const string ServicesLabel = "orleans.services"; // tells the tracker that this package places grains by the builds of services
@@ -15,7 +20,9 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
 
     public string Id { get; } = options.Value.SiloId ?? local.Name;
 
-    /// <summary>Orleans' address of a silo. It has the generation, so an earlier process at the same port has another one.</summary>
+    /// <summary>
+    /// Orleans' address of a silo. It has the generation, so an earlier process at the same port has another one.
+    /// </summary>
     public static string? AddressOf(SiloInfo silo) => silo.Labels.GetValueOrDefault(AddressLabel);
 
     public static bool TimesFirstAnswers(SiloInfo silo) => silo.Labels.ContainsKey(FirstAnswersLabel);
@@ -46,21 +53,30 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
         silo.Labels[ServicesLabel] = "1";
         silo.Labels[FirstAnswersLabel] = "1";
-        foreach (var (interfaces, index) in Interfaces(classes.All).Chunk(InterfacesInLabel).Select((chunk, index) => (chunk, index)))
+        foreach (
+            var (interfaces, index) in Interfaces(classes.All)
+                .Chunk(InterfacesInLabel)
+                .Select((chunk, index) => (chunk, index))
+        )
         {
             silo.Labels[index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}"] = string.Join(' ', interfaces);
         }
         return silo;
     }
 
-    private static AssemblyVersionInfo Describe(GrainClass grain) => new()
-    {
-        Version = grain.Version.ToString(),
-        AssemblyName = grain.Type.Assembly.GetName().Name ?? "",
-        BuildId = grain.Type.Assembly.ManifestModule.ModuleVersionId.ToString("N"),
-        ContractFingerprint = SiloCode.Hash(Interfaces([grain])),
-    };
+    private static AssemblyVersionInfo Describe(GrainClass grain) =>
+        new()
+        {
+            Version = grain.Version.ToString(),
+            AssemblyName = grain.Type.Assembly.GetName().Name ?? "",
+            BuildId = grain.Type.Assembly.ManifestModule.ModuleVersionId.ToString("N"),
+            ContractFingerprint = SiloCode.Hash(Interfaces([grain])),
+        };
 
     private static IEnumerable<string> Interfaces(IEnumerable<GrainClass> grains) =>
-        grains.SelectMany(grain => grain.Interfaces).Select(each => $"{each.Type}={each.Version}").Distinct().Order(StringComparer.Ordinal);
+        grains
+            .SelectMany(grain => grain.Interfaces)
+            .Select(each => $"{each.Type}={each.Version}")
+            .Distinct()
+            .Order(StringComparer.Ordinal);
 }

@@ -10,7 +10,10 @@ internal sealed class StateFactoryHook(IPersistentStateFactory inner) : IPersist
     public IPersistentState<TState> Create<TState>(IGrainContext context, IPersistentStateConfiguration config)
     {
         IPersistentState<TState> state = inner.Create<TState>(context, config);
-        if (state is IGrainMigrationParticipant participant && context.ActivationServices.GetRequiredService<Arrivals>().StatesOf(context) is { } states)
+        if (
+            state is IGrainMigrationParticipant participant
+            && context.ActivationServices.GetRequiredService<Arrivals>().StatesOf(context) is { } states
+        )
         {
             context.ObservableLifecycle.RemoveMigrationParticipant(participant);
             states.Add(participant);
@@ -36,12 +39,16 @@ internal sealed class GrainRuntimeHook(IGrainRuntime inner) : IGrainRuntime
 
     public void DeactivateOnIdle(IGrainContext grainContext) => inner.DeactivateOnIdle(grainContext);
 
-    public void DelayDeactivation(IGrainContext grainContext, TimeSpan timeSpan) => inner.DelayDeactivation(grainContext, timeSpan);
+    public void DelayDeactivation(IGrainContext grainContext, TimeSpan timeSpan) =>
+        inner.DelayDeactivation(grainContext, timeSpan);
 
     public IStorage<TState> GetStorage<TState>(IGrainContext grainContext)
     {
         IStorage<TState> storage = inner.GetStorage<TState>(grainContext);
-        if (storage is not IGrainMigrationParticipant participant || ServiceProvider.GetRequiredService<Arrivals>().StatesOf(grainContext) is not { } states)
+        if (
+            storage is not IGrainMigrationParticipant participant
+            || ServiceProvider.GetRequiredService<Arrivals>().StatesOf(grainContext) is not { } states
+        )
         {
             return storage;
         }
@@ -50,18 +57,23 @@ internal sealed class GrainRuntimeHook(IGrainRuntime inner) : IGrainRuntime
     }
 
     /// <summary>
-    /// Hides from the grain that its state can travel. The grain then reads storage at its start, unless the state has an etag.
-    /// That read would drop a state that came with the grain and was never saved.
+    /// Hides from the grain that its state can travel. The grain then reads storage at its start, unless the state has
+    /// an etag. That read would drop a state that came with the grain and was never saved.
     /// </summary>
     private sealed class Storage<TState>(IStorage<TState> inner, StoredStates states) : IStorage<TState>
     {
-        public TState State { get => inner.State; set => inner.State = value; }
+        public TState State
+        {
+            get => inner.State;
+            set => inner.State = value;
+        }
 
         public string? Etag => inner.Etag;
 
         public bool RecordExists => inner.RecordExists;
 
-        public Task ReadStateAsync() => states.IsArriving((IGrainMigrationParticipant)inner) ? Task.CompletedTask : inner.ReadStateAsync();
+        public Task ReadStateAsync() =>
+            states.IsArriving((IGrainMigrationParticipant)inner) ? Task.CompletedTask : inner.ReadStateAsync();
 
         public Task WriteStateAsync() => inner.WriteStateAsync();
 

@@ -4,11 +4,12 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Lets the persistent states of one grain travel only between silos with the same code. A migration sends members by their
-/// positions, and storage usually has their names. So another build may read storage well, and still mix up the members that it is sent.
+/// Lets the persistent states of one grain travel only between silos with the same code.
+/// A migration sends members by their positions, and storage usually has their names.
+/// So another build may read storage well, and still mix up the members that it is sent.
 ///
-/// The states travel under keys that begin with the name of the code. A silo with other code, or without the package, finds no
-/// state under its own keys, and Orleans then reads storage.
+/// The states travel under keys that begin with the name of the code.
+/// A silo with other code, or without the package, finds no state under its own keys, and Orleans then reads storage.
 /// </summary>
 internal sealed class StoredStates(string code) : IGrainMigrationParticipant
 {
@@ -18,7 +19,10 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
 
     public bool CameByMove { get; private set; }
 
-    /// <summary>Orleans makes the state of a <c>Grain&lt;T&gt;</c> only while the grain arrives, so this may come after <see cref="OnRehydrate"/>.</summary>
+    /// <summary>
+    /// Orleans makes the state of a <c>Grain&lt;T&gt;</c> only while the grain arrives, so this may come after
+    /// <see cref="OnRehydrate"/>.
+    /// </summary>
     public void Add(IGrainMigrationParticipant state)
     {
         states.Add(state);
@@ -35,7 +39,8 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
         arrived.Clear();
     }
 
-    public void OnDehydrate(IDehydrationContext dehydrationContext) => states.ForEach(state => state.OnDehydrate(new Sent(dehydrationContext, code)));
+    public void OnDehydrate(IDehydrationContext dehydrationContext) =>
+        states.ForEach(state => state.OnDehydrate(new Sent(dehydrationContext, code)));
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
@@ -66,7 +71,8 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
 
         public void AddBytes(string key, ReadOnlySpan<byte> value) => inner.AddBytes(prefix + key, value);
 
-        public void AddBytes<T>(string key, Action<T, IBufferWriter<byte>> valueWriter, T value) => inner.AddBytes(prefix + key, valueWriter, value);
+        public void AddBytes<T>(string key, Action<T, IBufferWriter<byte>> valueWriter, T value) =>
+            inner.AddBytes(prefix + key, valueWriter, value);
 
         public bool TryAddValue<T>(string key, T? value) => inner.TryAddValue(prefix + key, value);
     }
@@ -77,8 +83,10 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
 
         public IEnumerable<string> Keys => KeysWith(prefix, inner.Keys);
 
-        public bool TryGetBytes(string key, out ReadOnlySequence<byte> value) => WasFound = inner.TryGetBytes(prefix + key, out value);
+        public bool TryGetBytes(string key, out ReadOnlySequence<byte> value) =>
+            WasFound = inner.TryGetBytes(prefix + key, out value);
 
-        public bool TryGetValue<T>(string key, [NotNullWhen(true)] out T? value) => WasFound = inner.TryGetValue(prefix + key, out value);
+        public bool TryGetValue<T>(string key, [NotNullWhen(true)] out T? value) =>
+            WasFound = inner.TryGetValue(prefix + key, out value);
     }
 }

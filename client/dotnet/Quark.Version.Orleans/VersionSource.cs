@@ -8,7 +8,9 @@ public enum VersionSource
     /// <summary><c>AssemblyVersion</c>. Nerdbank.GitVersioning and MinVer keep it the same for many builds.</summary>
     Assembly,
 
-    /// <summary><c>AssemblyInformationalVersion</c>, without the part after a <c>+</c>. It has the pre-release too.</summary>
+    /// <summary>
+    /// <c>AssemblyInformationalVersion</c>, without the part after a <c>+</c>. It has the pre-release too.
+    /// </summary>
     Informational,
 
     /// <summary><c>AssemblyFileVersion</c>.</summary>
@@ -22,7 +24,9 @@ internal static class VersionSources
     {
         string? text = source switch
         {
-            VersionSource.Informational => assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0],
+            VersionSource.Informational => assembly
+                .GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+                ?.InformationalVersion.Split('+')[0],
             VersionSource.File => assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version,
             _ => assembly.GetName().Version?.ToString(),
         };

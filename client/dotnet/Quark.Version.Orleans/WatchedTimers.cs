@@ -3,13 +3,17 @@ using Orleans.Timers;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Orleans' timers, with a count of those that would not come back after a move. Orleans ends all timers of a grain that moves, and
-/// only its constructor and <c>OnActivateAsync</c> run again.
+/// Orleans' timers, with a count of those that would not come back after a move.
+/// Orleans ends all timers of a grain that moves, and only its constructor and <c>OnActivateAsync</c> run again.
 /// </summary>
 internal sealed class WatchedTimers(ITimerRegistry inner, Activations activations) : ITimerRegistry
 {
     public IGrainTimer RegisterGrainTimer<TState>(
-        IGrainContext grainContext, Func<TState, CancellationToken, Task> callback, TState state, GrainTimerCreationOptions options)
+        IGrainContext grainContext,
+        Func<TState, CancellationToken, Task> callback,
+        TState state,
+        GrainTimerCreationOptions options
+    )
     {
         ArgumentNullException.ThrowIfNull(callback);
         // Orleans gives each grain that enumerates a timer, which only drops abandoned enumerators.
@@ -19,12 +23,25 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
         }
         var timer = new Timer(grainContext, activations);
         return timer.Start(
-            inner.RegisterGrainTimer(grainContext, (each, cancel) => timer.TickAsync(() => callback(each, cancel), cancel), state, options),
-            options.DueTime, options.Period);
+            inner.RegisterGrainTimer(
+                grainContext,
+                (each, cancel) => timer.TickAsync(() => callback(each, cancel), cancel),
+                state,
+                options
+            ),
+            options.DueTime,
+            options.Period
+        );
     }
 
     [Obsolete("Orleans has replaced it by RegisterGrainTimer")]
-    public IDisposable RegisterTimer(IGrainContext grainContext, Func<object?, Task> callback, object? state, TimeSpan dueTime, TimeSpan period)
+    public IDisposable RegisterTimer(
+        IGrainContext grainContext,
+        Func<object?, Task> callback,
+        object? state,
+        TimeSpan dueTime,
+        TimeSpan period
+    )
     {
         ArgumentNullException.ThrowIfNull(callback);
         if (grainContext is SystemTarget)
@@ -32,7 +49,17 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
             return inner.RegisterTimer(grainContext, callback, state, dueTime, period);
         }
         var timer = new Timer(grainContext, activations);
-        return timer.Start(inner.RegisterTimer(grainContext, each => timer.TickAsync(() => callback(each), default), state, dueTime, period), dueTime, period);
+        return timer.Start(
+            inner.RegisterTimer(
+                grainContext,
+                each => timer.TickAsync(() => callback(each), default),
+                state,
+                dueTime,
+                period
+            ),
+            dueTime,
+            period
+        );
     }
 
     private sealed class Timer(IGrainContext context, Activations activations) : IGrainTimer

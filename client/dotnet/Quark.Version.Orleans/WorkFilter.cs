@@ -7,11 +7,14 @@ using Orleans.Serialization.Invocation;
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Reads a grain's enumerations, transactions and observers from its calls, and notes them in its <see cref="RunningWork"/>.
+/// Reads a grain's enumerations, transactions and observers from its calls, and notes them in its
+/// <see cref="RunningWork"/>.
 /// It must run inside <see cref="CallFilter"/>, so that a grain is not idle between the end of a call and the note.
 /// It knows transactions only by their public names, so that applications need no package for them.
 /// </summary>
-internal sealed class WorkFilter(Activations activations, IOptions<SiloMessagingOptions> messaging) : IIncomingGrainCallFilter, IOutgoingGrainCallFilter
+internal sealed class WorkFilter(Activations activations, IOptions<SiloMessagingOptions> messaging)
+    : IIncomingGrainCallFilter,
+        IOutgoingGrainCallFilter
 {
     private const string Resource = "Orleans.Transactions.Abstractions.ITransactionalResourceExtension";
     private const string Manager = "Orleans.Transactions.Abstractions.ITransactionManagerExtension";
@@ -26,7 +29,8 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         EndTransaction,
     }
 
-    // Orleans drops an enumerator at most this long after its last call. By default, a transaction loses its locks much earlier.
+    // Orleans drops an enumerator at most this long after its last call.
+    // By default, a transaction loses its locks much earlier.
     private TimeSpan Lifetime => 2 * messaging.Value.ResponseTimeout;
 
     public Task Invoke(IIncomingGrainCallContext context)
@@ -35,7 +39,11 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         {
             return context.Invoke();
         }
-        var (step, takesObserver) = methods.GetOrAdd(context.Request.GetType(), static (_, request) => (StepOf(request), TakesObserver(request)), context.Request);
+        var (step, takesObserver) = methods.GetOrAdd(
+            context.Request.GetType(),
+            static (_, request) => (StepOf(request), TakesObserver(request)),
+            context.Request
+        );
         work.HasObservers |= takesObserver;
         work.UsesSessions |= step != Step.None;
         return step switch
@@ -47,11 +55,18 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         };
     }
 
-    /// <summary>A state that was only read never hears how its transaction ended. Its part ends when it says that it is prepared.</summary>
+    /// <summary>
+    /// A state that was only read never hears how its transaction ended.
+    /// Its part ends when it says that it is prepared.
+    /// </summary>
     public Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (context is { MethodName: "Prepared", InterfaceName: Manager, SourceContext: { } source, Request: var request }
-            && activations.Find(source) is { } grain && request.GetArgument(1) is Guid id)
+        if (
+            context
+                is { MethodName: "Prepared", InterfaceName: Manager, SourceContext: { } source, Request: var request }
+            && activations.Find(source) is { } grain
+            && request.GetArgument(1) is Guid id
+        )
         {
             grain.Work.Close(new(id, Read(request.GetArgument(3), "Name") as string), unlessWritten: true);
             source.Scheduler.QueueAction(grain.LeaveIfIdle);
@@ -59,15 +74,18 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         return context.Invoke();
     }
 
-    private static Step StepOf(IInvokable request) => (request.GetInterfaceType().FullName, request.GetMethodName()) switch
-    {
-        (Resource, "CommitReadOnly" or "Confirm" or "Cancel" or "Abort") or (Manager, "PrepareAndCommit") => Step.EndTransaction,
-        _ when request.GetInterfaceType() == typeof(IAsyncEnumerableGrainExtension) => Step.Enumerate,
-        _ when request.GetType().GetProperty("TransactionInfo") is not null => Step.Transact,
-        _ => Step.None,
-    };
+    private static Step StepOf(IInvokable request) =>
+        (request.GetInterfaceType().FullName, request.GetMethodName()) switch
+        {
+            (Resource, "CommitReadOnly" or "Confirm" or "Cancel" or "Abort") or (Manager, "PrepareAndCommit") =>
+                Step.EndTransaction,
+            _ when request.GetInterfaceType() == typeof(IAsyncEnumerableGrainExtension) => Step.Enumerate,
+            _ when request.GetType().GetProperty("TransactionInfo") is not null => Step.Transact,
+            _ => Step.None,
+        };
 
-    private static bool TakesObserver(IInvokable request) => request.GetMethod() is { } method && GrainClass.TakesObserver(method);
+    private static bool TakesObserver(IInvokable request) =>
+        request.GetMethod() is { } method && GrainClass.TakesObserver(method);
 
     private static object? Read(object? owner, string name) =>
         owner?.GetType().GetProperty(name)?.GetValue(owner) ?? owner?.GetType().GetField(name)?.GetValue(owner);
@@ -106,7 +124,11 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
             {
                 if (Read(state.Key, "Reference") is GrainReference owner && owner.GrainId == call.TargetId)
                 {
-                    work.Open(new(id, Read(state.Key, "Name") as string), Lifetime, writes: Read(state.Value, "Writes") is > 0);
+                    work.Open(
+                        new(id, Read(state.Key, "Name") as string),
+                        Lifetime,
+                        writes: Read(state.Value, "Writes") is > 0
+                    );
                 }
             }
         }

@@ -1,11 +1,11 @@
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Keeps one grain from deciding a rollout. One user who exceeds a limit fails on any build, and may do so many times a second.
-/// So the grain of a type that fails most counts at most one failure more than the second worst.
+/// Keeps one grain from deciding a rollout. One user who exceeds a limit fails on any build, and may do so many times a
+/// second. So the grain of a type that fails most counts at most one failure more than the second worst.
 ///
-/// The rule begins when the silo has served five grains of the type well. Until then, the worst grain may be the only one.
-/// Each rollout begins with empty counts. All threads may share the object.
+/// The rule begins when the silo has served five grains of the type well. Until then, the worst grain may be the only
+/// one. Each rollout begins with empty counts. All threads may share the object.
 /// </summary>
 internal sealed class WorstGrain
 {
@@ -29,7 +29,10 @@ internal sealed class WorstGrain
         }
     }
 
-    /// <summary>Returns 0 if the failure counts. Otherwise it returns how many failures in a row were left out, including this one.</summary>
+    /// <summary>
+    /// Returns 0 if the failure counts.
+    /// Otherwise it returns how many failures in a row were left out, including this one.
+    /// </summary>
     public long NoteFailure(GrainId grain, ulong rollout)
     {
         lock (gate)

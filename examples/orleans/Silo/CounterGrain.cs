@@ -2,9 +2,14 @@ using StackExchange.Redis;
 
 namespace Counters;
 
-/// <summary>An ordinary grain, which knows nothing of qvt. It notes in Redis where it runs, so that a second activation shows.</summary>
-public sealed class CounterGrain([PersistentState("count")] IPersistentState<int> stored, ILocalSiloDetails silo, IDatabase redis)
-    : Grain, ICounterGrain, IGrainMigrationParticipant
+/// <summary>
+/// An ordinary grain, which knows nothing of qvt. It notes in Redis where it runs, so that a second activation shows.
+/// </summary>
+public sealed class CounterGrain(
+    [PersistentState("count")] IPersistentState<int> stored,
+    ILocalSiloDetails silo,
+    IDatabase redis
+) : Grain, ICounterGrain, IGrainMigrationParticipant
 {
     private static readonly int Build = typeof(CounterGrain).Assembly.GetName().Version!.Major;
     private int inMemory;
@@ -27,7 +32,8 @@ public sealed class CounterGrain([PersistentState("count")] IPersistentState<int
         }
     }
 
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => redis.KeyDeleteAsync(RunsOnKey);
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
+        redis.KeyDeleteAsync(RunsOnKey);
 
     public void OnDehydrate(IDehydrationContext context) => context.TryAddValue(nameof(inMemory), inMemory);
 

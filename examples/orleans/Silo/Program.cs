@@ -1,5 +1,6 @@
 // One silo of the upgrade. Without --tracker, it runs as plain Orleans.
-// usage: Counters --name NAME --port PORT --gateway PORT --redis HOST:PORT --directory Redis|Default|Distributed [--tracker URL]
+// usage: Counters --name NAME --port PORT --gateway PORT --redis HOST:PORT --directory Redis|Default|Distributed
+// [--tracker URL]
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -11,8 +12,10 @@ HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args
 string Flag(string name) => builder.Configuration[name] ?? throw new ArgumentException($"--{name} is missing");
 ConfigurationOptions redis = ConfigurationOptions.Parse(Flag("redis"));
 
-builder.Logging.AddSimpleConsole(log => (log.SingleLine, log.TimestampFormat) = (true, "HH:mm:ss.fff "))
-    .AddFilter("Orleans", LogLevel.Warning).AddFilter("Polly", LogLevel.Warning);
+builder
+    .Logging.AddSimpleConsole(log => (log.SingleLine, log.TimestampFormat) = (true, "HH:mm:ss.fff "))
+    .AddFilter("Orleans", LogLevel.Warning)
+    .AddFilter("Polly", LogLevel.Warning);
 builder.Services.AddSingleton(ConnectionMultiplexer.Connect(redis).GetDatabase());
 builder.UseOrleans(silo =>
 {

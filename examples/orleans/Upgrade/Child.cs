@@ -14,7 +14,11 @@ public sealed class Child : IDisposable
 
     public Child(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         process = Process.Start(start)!;
         reading = Task.WhenAll(ReadAsync(process.StandardOutput), ReadAsync(process.StandardError));
     }
@@ -32,7 +36,10 @@ public sealed class Child : IDisposable
     /// <summary>Waits until the process has printed the text.</summary>
     public async Task SaysAsync(string text)
     {
-        await Wait.Until(() => reading.IsCompleted || Output.Contains(text), $"\"{text}\" from {process.StartInfo.FileName}");
+        await Wait.Until(
+            () => reading.IsCompleted || Output.Contains(text),
+            $"\"{text}\" from {process.StartInfo.FileName}"
+        );
         if (!Output.Contains(text))
         {
             throw Fault($"ended before it said \"{text}\"");
@@ -40,7 +47,8 @@ public sealed class Child : IDisposable
     }
 
     /// <summary>Sends SIGTERM, and waits for the exit code 0.</summary>
-    public Task TerminateAsync() => !process.HasExited && Signal(process.Id, Sigterm) == 0 ? EndsWellAsync() : throw Fault("had ended by itself");
+    public Task TerminateAsync() =>
+        !process.HasExited && Signal(process.Id, Sigterm) == 0 ? EndsWellAsync() : throw Fault("had ended by itself");
 
     public void Dispose()
     {
@@ -69,5 +77,7 @@ public sealed class Child : IDisposable
     }
 
     private InvalidOperationException Fault(string what) =>
-        new($"{process.StartInfo.FileName} {string.Join(' ', process.StartInfo.ArgumentList)} {what}:\n{string.Join('\n', lines.TakeLast(40))}");
+        new(
+            $"{process.StartInfo.FileName} {string.Join(' ', process.StartInfo.ArgumentList)} {what}:\n{string.Join('\n', lines.TakeLast(40))}"
+        );
 }

@@ -16,8 +16,12 @@ public enum GrainDirectory
     Distributed,
 }
 
-/// <summary>Redis, a tracker, silos in processes of their own, and an Orleans client with a load. The silos' logs go to build/log/orleans.</summary>
-public sealed class Cluster(string title, Action<string> print, GrainDirectory directory = GrainDirectory.Redis) : IAsyncDisposable
+/// <summary>
+/// Redis, a tracker, silos in processes of their own, and an Orleans client with a load.
+/// The silos' logs go to build/log/orleans.
+/// </summary>
+public sealed class Cluster(string title, Action<string> print, GrainDirectory directory = GrainDirectory.Redis)
+    : IAsyncDisposable
 {
     private readonly int redisPort = Places.FreePort();
     private readonly Stopwatch clock = Stopwatch.StartNew();
@@ -36,15 +40,30 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
     /// <summary>Starts the silos old-1, old-2 and so on with build 1, and returns when every grain runs.</summary>
     public async Task StartAsync(int oldSilos, bool withPackage, int grains, int callsPerSecond)
     {
-        redis = new Child("redis-server", "--bind", "127.0.0.1", "--port", $"{redisPort}", "--save", "", "--dir", Tracker.Folder);
+        redis = new Child(
+            "redis-server",
+            "--bind",
+            "127.0.0.1",
+            "--port",
+            $"{redisPort}",
+            "--save",
+            "",
+            "--dir",
+            Tracker.Folder
+        );
         await Task.WhenAll(redis.SaysAsync("Ready to accept"), Tracker.StartAsync());
-        await Task.WhenAll(Enumerable.Range(1, oldSilos).Select(number => StartSiloAsync($"old-{number}", build: 1, withPackage)));
+        await Task.WhenAll(
+            Enumerable.Range(1, oldSilos).Select(number => StartSiloAsync($"old-{number}", build: 1, withPackage))
+        );
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
-        builder.UseOrleansClient(orleans => orleans.UseRedisClustering(Redis)
-            // All silos are replaced in less than the minute after which a client looks for new ones by default.
-            .Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = TimeSpan.FromSeconds(3)));
+        builder.UseOrleansClient(orleans =>
+            orleans
+                .UseRedisClustering(Redis)
+                // All silos are replaced in less than the minute after which a client looks for new ones by default.
+                .Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = TimeSpan.FromSeconds(3))
+        );
         client = builder.Build();
         await client.StartAsync();
         Say($"call {grains} grains in turn, {callsPerSecond} calls a second");
@@ -56,11 +75,23 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
     {
         Say($"start {name} with build {build}.0.0{(withPackage ? "" : ", without the package")}");
         string[] tracker = withPackage ? ["--tracker", Tracker.Address] : [];
-        silos[name] = new Child("dotnet",
-        [
-            Places.Assembly($"Silo{build}", "Counters"), "--name", name, "--redis", Redis, "--directory", $"{directory}",
-            "--port", $"{Places.FreePort()}", "--gateway", $"{Places.FreePort()}", .. tracker,
-        ]);
+        silos[name] = new Child(
+            "dotnet",
+            [
+                Places.Assembly($"Silo{build}", "Counters"),
+                "--name",
+                name,
+                "--redis",
+                Redis,
+                "--directory",
+                $"{directory}",
+                "--port",
+                $"{Places.FreePort()}",
+                "--gateway",
+                $"{Places.FreePort()}",
+                .. tracker,
+            ]
+        );
         return silos[name].SaysAsync("Application started");
     }
 
@@ -91,7 +122,9 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
     public async Task CallAllAsync()
     {
         await Load.AllAnsweredAsync();
-        Say($"    grains: {string.Join(", ", Load.Spread.Select(silo => $"{silo.Value} on {silo.Key}"))}; {Load.Figures.Failed} calls failed so far");
+        Say(
+            $"    grains: {string.Join(", ", Load.Spread.Select(silo => $"{silo.Value} on {silo.Key}"))}; {Load.Figures.Failed} calls failed so far"
+        );
     }
 
     /// <summary>Ends the load, and prints its figures.</summary>
@@ -121,9 +154,11 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
         }
         redis?.Dispose();
         Tracker.Dispose();
-        await Task.WhenAll(calls, client?.StopAsync() ?? Task.CompletedTask).WaitAsync(TimeSpan.FromSeconds(3)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(calls, client?.StopAsync() ?? Task.CompletedTask)
+            .WaitAsync(TimeSpan.FromSeconds(3))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         client?.Dispose();
     }
 
-    private void Say(string text) => print($"{clock.Elapsed.TotalSeconds,5:F0} s  {text}");
+    private void Say(string text) => print($"{clock.Elapsed.TotalSeconds, 5:F0} s  {text}");
 }

@@ -3,17 +3,22 @@ using Counters;
 
 namespace Upgrade;
 
-/// <summary>What went wrong in a run. A loss is an answer whose count is not above that of the grain's answer before.</summary>
+/// <summary>
+/// What went wrong in a run. A loss is an answer whose count is not above that of the grain's answer before.
+/// </summary>
 public sealed record Figures(long Calls, int Failed, int WrongBuild, int StoredLost, int MemoryLost, int Doubled)
 {
     public bool IsFlawless => Calls > 0 && Failed + WrongBuild + StoredLost + MemoryLost + Doubled == 0;
 
     public override string ToString() =>
         $"calls {Calls}, failed {Failed}, wrong build {WrongBuild}, state lost {StoredLost + MemoryLost}"
-        + (StoredLost + MemoryLost > 0 ? $" ({StoredLost} in storage, {MemoryLost} in memory)" : "") + $", doubled {Doubled}";
+        + (StoredLost + MemoryLost > 0 ? $" ({StoredLost} in storage, {MemoryLost} in memory)" : "")
+        + $", doubled {Doubled}";
 }
 
-/// <summary>Calls all grains in turn at a steady rate, and judges each answer. It never repeats a failed call.</summary>
+/// <summary>
+/// Calls all grains in turn at a steady rate, and judges each answer. It never repeats a failed call.
+/// </summary>
 public sealed class Load : IAsyncDisposable
 {
     private const int CallsAtOnce = 256;
@@ -28,7 +33,12 @@ public sealed class Load : IAsyncDisposable
 
     public Load(IGrainFactory factory, int grains, int callsPerSecond)
     {
-        counters = [.. Enumerable.Range(0, grains).Select(number => new Counter(factory.GetGrain<ICounterGrain>($"counter-{number}")))];
+        counters =
+        [
+            .. Enumerable
+                .Range(0, grains)
+                .Select(number => new Counter(factory.GetGrain<ICounterGrain>($"counter-{number}"))),
+        ];
         calling = Task.Run(() => KeepCallingAsync((int)Math.Ceiling(callsPerSecond * Tick.TotalSeconds)));
     }
 
@@ -40,7 +50,9 @@ public sealed class Load : IAsyncDisposable
     /// <summary>How many grains last answered from each silo.</summary>
     public SortedDictionary<string, int> Spread => new(counters.CountBy(counter => counter.Last.Silo).ToDictionary());
 
-    /// <summary>Says which build each key belongs to from now on. Once that build has answered, any other is a wrong one.</summary>
+    /// <summary>
+    /// Says which build each key belongs to from now on. Once that build has answered, any other is a wrong one.
+    /// </summary>
     public void Expect(Func<string, int> build)
     {
         lock (gate)
@@ -54,13 +66,17 @@ public sealed class Load : IAsyncDisposable
     }
 
     /// <summary>Waits until every grain has answered from its build.</summary>
-    public Task AllArrivedAsync() => Wait.Until(() => counters.All(counter => counter.HasArrived), "every grain to answer from its build");
+    public Task AllArrivedAsync() =>
+        Wait.Until(() => counters.All(counter => counter.HasArrived), "every grain to answer from its build");
 
     /// <summary>Waits until every grain has answered once more.</summary>
     public Task AllAnsweredAsync()
     {
         Answer[] before = [.. counters.Select(counter => counter.Last)];
-        return Wait.Until(() => counters.Zip(before).All(each => !ReferenceEquals(each.First.Last, each.Second)), "every grain to answer");
+        return Wait.Until(
+            () => counters.Zip(before).All(each => !ReferenceEquals(each.First.Last, each.Second)),
+            "every grain to answer"
+        );
     }
 
     /// <summary>Ends the load, and waits for the calls that run.</summary>

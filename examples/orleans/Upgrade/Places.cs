@@ -9,15 +9,20 @@ public static class Places
     // This program is in build/dotnet/bin/PROJECT/CONFIGURATION.
     private static readonly DirectoryInfo Own = new(AppContext.BaseDirectory);
 
-    // Linux gives out ports from 32768 on. Below, no connection takes a port before its server starts, or while it restarts.
+    // Linux gives out ports from 32768 on.
+    // Below, no connection takes a port before its server starts, or while it restarts.
     private static int lastPort = Random.Shared.Next(12000, 30000);
 
     public static string Root { get; } = Path.GetFullPath("../../../../..", Own.FullName);
 
     public static string Program(string name) =>
-        Path.Combine(Environment.GetEnvironmentVariable("QVT_BIN_DIR") ?? Path.Combine(Root, "build/release/bin"), name);
+        Path.Combine(
+            Environment.GetEnvironmentVariable("QVT_BIN_DIR") ?? Path.Combine(Root, "build/release/bin"),
+            name
+        );
 
-    public static string Assembly(string project, string name) => Path.GetFullPath($"../../{project}/{Own.Name}/{name}.dll", Own.FullName);
+    public static string Assembly(string project, string name) =>
+        Path.GetFullPath($"../../{project}/{Own.Name}/{name}.dll", Own.FullName);
 
     public static int FreePort()
     {

@@ -6,7 +6,7 @@ int grains = 10_000;
 int rate = 2000;
 bool withPackage = true;
 GrainDirectory directory = GrainDirectory.Redis;
-for (var words = new Queue<string>(args); words.TryDequeue(out string? flag);)
+for (var words = new Queue<string>(args); words.TryDequeue(out string? flag); )
 {
     string Value() => words.TryDequeue(out string? value) ? value : "";
     switch (flag)
@@ -20,7 +20,9 @@ for (var words = new Queue<string>(args); words.TryDequeue(out string? flag);)
             break;
         default:
             Console.Error.WriteLine($"{flag}: unknown flag, or a wrong value");
-            Console.Error.WriteLine("usage: ./dev demo orleans [--without-package] [--grains N] [--rate CALLS-A-SECOND] [--directory redis|default|distributed]");
+            Console.Error.WriteLine(
+                "usage: ./dev demo orleans [--without-package] [--grains N] [--rate CALLS-A-SECOND] [--directory redis|default|distributed]"
+            );
             return 2;
     }
 }
@@ -31,7 +33,9 @@ using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 await using var cluster = new Cluster("demo", Console.WriteLine, directory);
 try
 {
-    Task<Figures> upgrade = withPackage ? RollingUpgrade.WithPackageAsync(cluster, grains, rate) : RollingUpgrade.WithoutPackageAsync(cluster, grains, rate);
+    Task<Figures> upgrade = withPackage
+        ? RollingUpgrade.WithPackageAsync(cluster, grains, rate)
+        : RollingUpgrade.WithoutPackageAsync(cluster, grains, rate);
     return (await upgrade.WaitAsync(stop.Token)).IsFlawless || !withPackage ? 0 : 1;
 }
 catch (Exception error)

@@ -3,7 +3,9 @@ using Quark.Version.V1;
 
 namespace Upgrade;
 
-/// <summary>A tracker on loopback with a folder of its own. It keeps its port and its records when it starts again.</summary>
+/// <summary>
+/// A tracker on loopback with a folder of its own. It keeps its port and its records when it starts again.
+/// </summary>
 public sealed class Qvtd : IDisposable
 {
     private Child? process;
@@ -18,11 +20,15 @@ public sealed class Qvtd : IDisposable
 
     public TrackerClient Client { get; }
 
-    public Task StartAsync(bool durable = true, params string[] flags) => StartAsync(durable ? $"sqlite:{Folder}/qvt.db" : "memory", flags);
+    public Task StartAsync(bool durable = true, params string[] flags) =>
+        StartAsync(durable ? $"sqlite:{Folder}/qvt.db" : "memory", flags);
 
     public Task StartAsync(string store, params string[] flags)
     {
-        process = new Child(Places.Program("qvtd"), ["--grpc-listen", Address, "--http-listen", HttpAddress, "--store", store, .. flags]);
+        process = new Child(
+            Places.Program("qvtd"),
+            ["--grpc-listen", Address, "--http-listen", HttpAddress, "--store", store, .. flags]
+        );
         return process.SaysAsync("ready grpc=");
     }
 
@@ -33,7 +39,13 @@ public sealed class Qvtd : IDisposable
         Child.RunAsync(Places.Program("qvtctl"), ["--endpoint", Address, "--timeout", "1m", .. words.Split(' ')]);
 
     public async Task<FindCompatibleSilosResponse> FindAsync(string actorType, string actorId = "") =>
-        await Client.CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(new() { ActorType = actorType, ActorId = actorId }, call.WithWaitForReady()));
+        await Client.CallAsync(
+            (tracker, call) =>
+                tracker.FindCompatibleSilosAsync(
+                    new() { ActorType = actorType, ActorId = actorId },
+                    call.WithWaitForReady()
+                )
+        );
 
     public void Dispose()
     {

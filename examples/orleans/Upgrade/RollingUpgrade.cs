@@ -28,7 +28,9 @@ public static class RollingUpgrade
         return await cluster.FinishAsync();
     }
 
-    /// <summary>Orleans alone has no shares. So a build is wrong only if a grain goes back from build 2 to build 1.</summary>
+    /// <summary>
+    /// Orleans alone has no shares. So a build is wrong only if a grain goes back from build 2 to build 1.
+    /// </summary>
     public static async Task<Figures> WithoutPackageAsync(Cluster cluster, int grains, int callsPerSecond)
     {
         await cluster.StartAsync(Silos, withPackage: false, grains, callsPerSecond);

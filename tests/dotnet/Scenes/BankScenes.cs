@@ -1,6 +1,9 @@
 namespace Tests.Scenes;
 
-/// <summary>Each transfer is a transaction. A customer has two wallets of their own, so no transfer is aborted because of another.</summary>
+/// <summary>
+/// Each transfer is a transaction.
+/// A customer has two wallets of their own, so no transfer is aborted because of another.
+/// </summary>
 [Trait("Length", "soak")]
 public sealed class BankScenes(ITestOutputHelper output) : Scene(output)
 {
@@ -33,10 +36,10 @@ public sealed class BankScenes(ITestOutputHelper output) : Scene(output)
     private IWallet Wallet(string kind, int customer) => Grains.GetGrain<IWallet>($"{kind}-{customer}");
 
     private void AddCustomers(bool byWorker) => Load.Add(Customers, perSecond: 30, customer =>
-    {
-        var (from, to) = (Wallet("from", customer), Wallet("to", customer));
-        return byWorker ? Grains.GetGrain<ICashier>(0).Transfer(from, to) : from.Pay(to);
-    });
+        {
+            var (from, to) = (Wallet("from", customer), Wallet("to", customer));
+            return byWorker ? Grains.GetGrain<ICashier>(0).Transfer(from, to) : from.Pay(to);
+        });
 
     private async Task EachAnsweredTransferIsBooked()
     {

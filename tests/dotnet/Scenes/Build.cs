@@ -24,7 +24,9 @@ public enum Fault
     FilterThrows,
 }
 
-/// <summary>A build of the scenes' application. Its grains get it as a service, so that one process can run two builds.</summary>
+/// <summary>
+/// A build of the scenes' application. Its grains get it as a service, so that one process can run two builds.
+/// </summary>
 public sealed record Build(string Name, Fault Fault = Fault.None)
 {
     /// <summary>The guard does not see delays below this time. A busy machine causes shorter ones.</summary>
@@ -40,7 +42,10 @@ public sealed record Build(string Name, Fault Fault = Fault.None)
 
     public RolloutMoves Moves { get; init; }
 
-    /// <summary>Orleans' default directory may activate a grain twice when a silo joins. That would lose a game, also without a rollout.</summary>
+    /// <summary>
+    /// Orleans' default directory may activate a grain twice when a silo joins.
+    /// That would lose a game, also without a rollout.
+    /// </summary>
     public bool HasDefaultDirectory { get; init; }
 
     /// <summary>Calls <c>UseQuarkVersions</c>.</summary>

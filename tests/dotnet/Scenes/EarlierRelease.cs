@@ -25,9 +25,14 @@ public abstract class EarlierRelease(string commit) : IAsyncLifetime
 
         string sources = Path.GetFullPath("../..", programs);
         var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net10.0");
-        useQuarkVersions = packages.LoadFromAssemblyName(new AssemblyName(Package))
-            .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!.GetMethods()
-            .Single(method => method.Name == nameof(QuarkVersionSiloBuilderExtensions.UseQuarkVersions) && method.GetParameters().Length == 2);
+        useQuarkVersions = packages
+            .LoadFromAssemblyName(new AssemblyName(Package))
+            .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!
+            .GetMethods()
+            .Single(method =>
+                method.Name == nameof(QuarkVersionSiloBuilderExtensions.UseQuarkVersions)
+                && method.GetParameters().Length == 2
+            );
     }
 
     public Task DisposeAsync() => Task.CompletedTask;

@@ -4,13 +4,17 @@ namespace Tests.Scenes;
 
 [Trait("Length", "soak"), Collection("alone")]
 public sealed class EarlierReleaseScenes050(Release050 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output), IClassFixture<Release050>;
+    : EarlierReleaseScenes(earlier, output),
+        IClassFixture<Release050>;
 
 [Trait("Length", "soak"), Collection("alone")]
 public sealed class EarlierReleaseScenes060(Release060 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output), IClassFixture<Release060>;
+    : EarlierReleaseScenes(earlier, output),
+        IClassFixture<Release060>;
 
-/// <summary>Today's package works with the tracker of an earlier release, and beside silos with the package of that release.</summary>
+/// <summary>
+/// Today's package works with the tracker of an earlier release, and beside silos with the package of that release.
+/// </summary>
 public abstract class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelper output) : Scene(output)
 {
     private Child? earlierTracker;
@@ -94,12 +98,21 @@ public abstract class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHe
         }
     }
 
-    private Build WithEarlierPackageIf(string name, Build build) => build.Name == name ? build with { AddPackage = earlier.AddPackage } : build;
+    private Build WithEarlierPackageIf(string name, Build build) =>
+        build.Name == name ? build with { AddPackage = earlier.AddPackage } : build;
 
     private Task StartEarlierTracker()
     {
         Tracker.Kill();
-        earlierTracker = new Child(earlier.Qvtd, "--grpc-listen", Tracker.Address, "--http-listen", Tracker.HttpAddress, "--store", "memory");
+        earlierTracker = new Child(
+            earlier.Qvtd,
+            "--grpc-listen",
+            Tracker.Address,
+            "--http-listen",
+            Tracker.HttpAddress,
+            "--store",
+            "memory"
+        );
         return earlierTracker.SaysAsync("ready grpc=");
     }
 }

@@ -3,7 +3,8 @@ namespace Tests.Scenes;
 /// <summary>Which failures of grains with a stored state speak against a build.</summary>
 public sealed class FailureScenes(ITestOutputHelper output) : Scene(output)
 {
-    // The package knows a save only by the name of Orleans' trace span. So `run.sh test-oldest` must run this scene too.
+    // The package knows a save only by the name of Orleans' trace span.
+    // So `run.sh test-oldest` must run this scene too.
     [Fact]
     public async Task ABuildThatCannotSaveIsRolledBack()
     {

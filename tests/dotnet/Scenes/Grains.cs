@@ -4,7 +4,9 @@ using Orleans.Placement;
 
 namespace Tests.Scenes;
 
-/// <summary>A grain that a user opens once, and then uses. In all scenes, a grain answers with the name of its build.</summary>
+/// <summary>
+/// A grain that a user opens once, and then uses. In all scenes, a grain answers with the name of its build.
+/// </summary>
 public interface IUsable : IGrainWithStringKey
 {
     Task<string> Open();
@@ -33,7 +35,9 @@ public interface ICart : IUsable
 /// <summary>Lives in a field. After a move, each use fails.</summary>
 public interface IGame : IUsable;
 
-/// <summary>Has a stored state, and a timer that <c>Open</c> starts. After a move, each use fails until the next <c>Open</c>.</summary>
+/// <summary>
+/// Has a stored state, and a timer that <c>Open</c> starts. After a move, each use fails until the next <c>Open</c>.
+/// </summary>
 public interface IAuction : IUsable;
 
 /// <summary>Has a stored state and observers. A move loses the observers, but no call fails.</summary>
@@ -111,7 +115,9 @@ public sealed class CartGrain([PersistentState("items")] IPersistentState<int> i
     public Task<string> ExceedLimit() => throw new InvalidOperationException("too many requests");
 
     public async Task<string> GreetClerk() =>
-        await GrainFactory.GetGrain<IClerk>(0).Greet() == Build.Name ? Build.Name : throw new InvalidOperationException("the clerk is on another build");
+        await GrainFactory.GetGrain<IClerk>(0).Greet() == Build.Name
+            ? Build.Name
+            : throw new InvalidOperationException("the clerk is on another build");
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
@@ -130,7 +136,8 @@ public sealed class GameGrain : UsableGrain, IGame
         return base.Open();
     }
 
-    public override Task<string> Use() => hasBegun ? base.Use() : throw new InvalidOperationException("the game is lost");
+    public override Task<string> Use() =>
+        hasBegun ? base.Use() : throw new InvalidOperationException("the game is lost");
 }
 
 public sealed class AuctionGrain([PersistentState("ticks")] IPersistentState<int> ticks) : UsableGrain, IAuction
@@ -143,7 +150,8 @@ public sealed class AuctionGrain([PersistentState("ticks")] IPersistentState<int
         return base.Open();
     }
 
-    public override Task<string> Use() => clock is not null ? base.Use() : throw new InvalidOperationException("the timer is lost");
+    public override Task<string> Use() =>
+        clock is not null ? base.Use() : throw new InvalidOperationException("the timer is lost");
 
     private Task Tick()
     {

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace Tests.Scenes;
 
-/// <summary>The users of a scene, and what they got. Each user waits for an answer, so a busy machine gets fewer calls.</summary>
+/// <summary>
+/// The users of a scene, and what they got. Each user waits for an answer, so a busy machine gets fewer calls.
+/// </summary>
 public sealed class Load : IDisposable
 {
     private readonly CancellationTokenSource stop = new();
@@ -17,8 +19,8 @@ public sealed class Load : IDisposable
     public int Failures => failuresByMessage.Values.Sum();
 
     /// <summary>
-    /// Starts users, who together make about <paramref name="perSecond"/> calls a second. <paramref name="call"/> gets the number
-    /// of a user, and returns the build that answered.
+    /// Starts users, who together make about <paramref name="perSecond"/> calls a second.
+    /// <paramref name="call"/> gets the number of a user, and returns the build that answered.
     /// </summary>
     public void Add(int users, double perSecond, Func<int, Task<string>> call)
     {
@@ -38,9 +40,13 @@ public sealed class Load : IDisposable
 
     public void Dispose() => stop.Cancel();
 
-    public override string ToString() => string.Join('\n',
-        answersByBuild.Select(each => $"{each.Value} answers of the {each.Key} build")
-            .Concat(failuresByMessage.Take(5).Select(each => $"{each.Value} of {Failures} failures: {each.Key}")));
+    public override string ToString() =>
+        string.Join(
+            '\n',
+            answersByBuild
+                .Select(each => $"{each.Value} answers of the {each.Key} build")
+                .Concat(failuresByMessage.Take(5).Select(each => $"{each.Value} of {Failures} failures: {each.Key}"))
+        );
 
     private async Task Repeat(Func<Task<string>> call, TimeSpan pause)
     {
@@ -59,7 +65,9 @@ public sealed class Load : IDisposable
         }
     }
 
-    private async Task Sleep(TimeSpan time) => await Task.Delay(time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task Sleep(TimeSpan time) =>
+        await Task.Delay(time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private static void Count(ConcurrentDictionary<string, int> counts, string key) => counts.AddOrUpdate(key, 1, (_, count) => count + 1);
+    private static void Count(ConcurrentDictionary<string, int> counts, string key) =>
+        counts.AddOrUpdate(key, 1, (_, count) => count + 1);
 }

@@ -1,8 +1,8 @@
 namespace Tests.Scenes;
 
 /// <summary>
-/// These games outlast the rollout, so its last step ends them, as a plain restart would. Their failures must not roll an unchanged
-/// build back. Each player may lose one game.
+/// These games outlast the rollout, so its last step ends them, as a plain restart would.
+/// Their failures must not roll an unchanged build back. Each player may lose one game.
 /// </summary>
 [Trait("Length", "soak")]
 public sealed class LongGameScenes(ITestOutputHelper output) : Scene(output)

@@ -1,6 +1,8 @@
 namespace Tests.Scenes;
 
-/// <summary>A user who plays one game after the other. A game is any grain that must be opened before its use.</summary>
+/// <summary>
+/// A user who plays one game after the other. A game is any grain that must be opened before its use.
+/// </summary>
 /// <param name="newGame">Returns a grain that nobody has called yet.</param>
 /// <param name="move">Uses the grain.</param>
 /// <param name="moves">After so many moves, a game is over.</param>

@@ -1,6 +1,8 @@
 namespace Tests.Scenes;
 
-/// <summary>A move loses the observers of a poll. So active polls wait for the last step, and are judged there.</summary>
+/// <summary>
+/// A move loses the observers of a poll. So active polls wait for the last step, and are judged there.
+/// </summary>
 public sealed class PollScenes(ITestOutputHelper output) : Scene(output)
 {
     // Polls get no call on the new build in the first step, so it needs no time for reports.

@@ -8,8 +8,8 @@ using Quark.Version.V1;
 namespace Tests.Scenes;
 
 /// <summary>
-/// A scene starts the old build of an application, adds users, releases a new build, and checks the verdict. Nobody helps the rollout.
-/// All calls enter the cluster at silos of the old build.
+/// A scene starts the old build of an application, adds users, releases a new build, and checks the verdict.
+/// Nobody helps the rollout. All calls enter the cluster at silos of the old build.
 /// </summary>
 public abstract class Scene(ITestOutputHelper output) : SiloTest
 {
@@ -73,7 +73,9 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         Assert.Equal(0, Load.Failures);
 
         await StartSilos(build);
-        await Wait.Until(async () => (await Client.CallAsync((tracker, call) => tracker.ListRolloutsAsync(new(), call))).Rollouts.Count > 0);
+        await Wait.Until(async () =>
+            (await Client.CallAsync((tracker, call) => tracker.ListRolloutsAsync(new(), call))).Rollouts.Count > 0
+        );
         hasReleased = true;
     }
 
@@ -90,12 +92,17 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         return client.Services.GetRequiredService<IGrainFactory>();
     }
 
-    protected T Grain<T>(int user) where T : IUsable => Grains.GetGrain<T>($"user-{user}");
+    protected T Grain<T>(int user)
+        where T : IUsable => Grains.GetGrain<T>($"user-{user}");
 
-    protected T NewGrain<T>() where T : IUsable => Grains.GetGrain<T>($"{Guid.NewGuid()}");
+    protected T NewGrain<T>()
+        where T : IUsable => Grains.GetGrain<T>($"{Guid.NewGuid()}");
 
-    /// <summary>Gives each user a grain, which stays active. By default, the user calls <see cref="IUsable.Use"/>.</summary>
-    protected async Task AddUsers<T>(int users, Func<T, Task<string>>? call = null, double perSecond = 50) where T : IUsable
+    /// <summary>
+    /// Gives each user a grain, which stays active. By default, the user calls <see cref="IUsable.Use"/>.
+    /// </summary>
+    protected async Task AddUsers<T>(int users, Func<T, Task<string>>? call = null, double perSecond = 50)
+        where T : IUsable
     {
         await Task.WhenAll(Enumerable.Range(0, users).Select(user => Grain<T>(user).Open()));
         Load.Add(users, perSecond, user => call is null ? Grain<T>(user).Use() : call(Grain<T>(user)));
@@ -110,16 +117,24 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     }
 
     /// <summary>Adds players whose games last about 4 s, so they end within a step.</summary>
-    protected void AddShortGames<T>() where T : IUsable => AddPlayers(perSecond: Players, () => new(() => NewGrain<T>(), Use, moves: 4, tries: 1));
+    protected void AddShortGames<T>()
+        where T : IUsable => AddPlayers(perSecond: Players, () => new(() => NewGrain<T>(), Use, moves: 4, tries: 1));
 
-    /// <summary>Adds players whose games never end. They move about every 6 s, so the failures of lost games fill several reports.</summary>
-    protected void AddLongGames<T>(int tries = 1, Func<IUsable, Task<string>>? move = null) where T : IUsable =>
+    /// <summary>
+    /// Adds players whose games never end.
+    /// They move about every 6 s, so the failures of lost games fill several reports.
+    /// </summary>
+    protected void AddLongGames<T>(int tries = 1, Func<IUsable, Task<string>>? move = null)
+        where T : IUsable =>
         AddPlayers(perSecond: Players / 6, () => new(() => NewGrain<T>(), move ?? Use, moves: Endless, tries));
 
     // ---- verdicts
 
     protected async Task LastStepBegins() =>
-        Assert.Equal(RolloutState.Running, (await RolloutWhen(rollout => rollout.Step == rollout.Steps.Count - 1 || HasEnded(rollout))).State);
+        Assert.Equal(
+            RolloutState.Running,
+            (await RolloutWhen(rollout => rollout.Step == rollout.Steps.Count - 1 || HasEnded(rollout))).State
+        );
 
     /// <summary>Expects that the rollout completes, and that the new build has served users.</summary>
     protected async Task Completes(int mostFailures = 0)
@@ -130,7 +145,9 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         Assert.NotEqual(0, Load.AnswersOfNewBuild);
     }
 
-    /// <summary>Expects that all calls stay on the old build. A step does not wait for a worker, or for fewer than eight grains.</summary>
+    /// <summary>
+    /// Expects that all calls stay on the old build. A step does not wait for a worker, or for fewer than eight grains.
+    /// </summary>
     protected async Task CompletesWithoutTheNewBuild()
     {
         Assert.Equal(RolloutState.Completed, (await RolloutWhen(HasEnded)).State);
@@ -141,7 +158,10 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     protected async Task IsRolledBack(int inStep, Verdict verdict = Verdict.FailsMore)
     {
         Rollout rollout = await RolloutWhen(HasEnded);
-        Assert.Equal((RolloutState.RolledBack, verdict, inStep), (rollout.State, rollout.Decision?.Verdict, (int)rollout.Step + 1));
+        Assert.Equal(
+            (RolloutState.RolledBack, verdict, inStep),
+            (rollout.State, rollout.Decision?.Verdict, (int)rollout.Step + 1)
+        );
     }
 
     private static Task<string> Use(IUsable grain) => grain.Use();
@@ -157,12 +177,15 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     private async Task<Rollout> RolloutWhen(Func<Rollout, bool> condition)
     {
         Rollout rollout = new();
-        await Wait.Until(async () =>
-        {
-            // The answer is large, and several scenes share the machine.
-            await Task.Delay(250);
-            return condition(rollout = (await RolloutOf(Service)).Rollout);
-        }, "the rollout");
+        await Wait.Until(
+            async () =>
+            {
+                // The answer is large, and several scenes share the machine.
+                await Task.Delay(250);
+                return condition(rollout = (await RolloutOf(Service)).Rollout);
+            },
+            "the rollout"
+        );
         return rollout;
     }
 
@@ -170,7 +193,10 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     {
         DateTime now = DateTime.UtcNow;
         return Wait.Until(async () =>
-            (await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))).Silos.All(silo => silo.LastHeartbeat?.ToDateTime() > now));
+            (await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))).Silos.All(silo =>
+                silo.LastHeartbeat?.ToDateTime() > now
+            )
+        );
     }
 
     private async Task<List<TestSilo>> StartSilos(Build build)
@@ -187,8 +213,12 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     private void SetUp(ISiloBuilder silo, string name, Build build)
     {
         silo.Services.AddSingleton(build).AddSingleton(Database);
-        silo.ConfigureLogging(logging => logging.AddProvider(new SceneLog(name, log)).SetMinimumLevel(LogLevel.Warning)
-            .AddFilter("Quark", LogLevel.Information));
+        silo.ConfigureLogging(logging =>
+            logging
+                .AddProvider(new SceneLog(name, log))
+                .SetMinimumLevel(LogLevel.Warning)
+                .AddFilter("Quark", LogLevel.Information)
+        );
         silo.UseTransactions();
         silo.Configure<EndpointOptions>(endpoints => endpoints.GatewayPort = name == "old-1" ? gatewayPort : 0);
         if (!build.HasDefaultDirectory)

@@ -1,6 +1,8 @@
 namespace Tests.Scenes;
 
-/// <summary>Two new silos replace two old ones. Each silo applies the rules by itself, and sees only its own grains.</summary>
+/// <summary>
+/// Two new silos replace two old ones. Each silo applies the rules by itself, and sees only its own grains.
+/// </summary>
 [Trait("Length", "soak")]
 public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
 {

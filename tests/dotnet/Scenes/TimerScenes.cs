@@ -1,6 +1,8 @@
 namespace Tests.Scenes;
 
-/// <summary>A call starts the timer of an auction, and a move loses it. So active auctions wait for the last step.</summary>
+/// <summary>
+/// A call starts the timer of an auction, and a move loses it. So active auctions wait for the last step.
+/// </summary>
 [Trait("Length", "soak")]
 public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
 {

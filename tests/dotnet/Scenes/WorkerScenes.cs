@@ -2,7 +2,10 @@ using Quark.Version.Orleans;
 
 namespace Tests.Scenes;
 
-/// <summary>Orleans runs a stateless worker on the silo of its caller. So the new build gets its calls only if the package passes them on.</summary>
+/// <summary>
+/// Orleans runs a stateless worker on the silo of its caller.
+/// So the new build gets its calls only if the package passes them on.
+/// </summary>
 public sealed class WorkerScenes(ITestOutputHelper output) : Scene(output)
 {
     [Fact]

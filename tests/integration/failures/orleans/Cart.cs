@@ -39,14 +39,15 @@ public sealed class CartGrain(IConfiguration flags) : Grain, ICart
 {
     public Task Look() => Task.CompletedTask;
 
-    public Task Order(CancellationToken cancel = default) => flags["fault"] switch
-    {
-        "error" => throw new InvalidOperationException("the planted fault"),
-        "hang" => Task.Delay(Timeout.Infinite, CancellationToken.None),
-        "hang-until-cancelled" => Watch(cancel),
-        "crash" => Task.Run(Process.GetCurrentProcess().Kill, CancellationToken.None),
-        _ => Task.CompletedTask,
-    };
+    public Task Order(CancellationToken cancel = default) =>
+        flags["fault"] switch
+        {
+            "error" => throw new InvalidOperationException("the planted fault"),
+            "hang" => Task.Delay(Timeout.Infinite, CancellationToken.None),
+            "hang-until-cancelled" => Watch(cancel),
+            "crash" => Task.Run(Process.GetCurrentProcess().Kill, CancellationToken.None),
+            _ => Task.CompletedTask,
+        };
 
     public async IAsyncEnumerable<string> Items()
     {

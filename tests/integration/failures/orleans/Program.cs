@@ -22,9 +22,10 @@ if (flags["call"] is { } call)
 else
 {
     var first = new IPEndPoint(IPAddress.Loopback, flags.GetValue<int>("first"));
-    builder.UseOrleans(silo => silo
-        .UseLocalhostClustering(flags.GetValue<int>("port"), flags.GetValue<int>("gateway"), first)
-        .UseQuarkVersions());
+    builder.UseOrleans(silo =>
+        silo.UseLocalhostClustering(flags.GetValue<int>("port"), flags.GetValue<int>("gateway"), first)
+            .UseQuarkVersions()
+    );
 
     await builder.Build().RunAsync();
 }

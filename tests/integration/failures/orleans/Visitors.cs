@@ -42,20 +42,21 @@ public sealed class Visitors(IGrainFactory grains, string chosenCall)
         }
     }
 
-    private Task Call(ICart cart, string call) => call switch
-    {
-        "look" => cart.Look(),
-        "order" => cart.Order(),
-        "order-or-cancel" => CancelAfter(TimeSpan.FromSeconds(3), cart.Order),
-        "items" => cart.Items().WithBatchSize(1).ToListAsync().AsTask(),
-        "add" => cart.Add(new Line(Item: "tea")),
+    private Task Call(ICart cart, string call) =>
+        call switch
+        {
+            "look" => cart.Look(),
+            "order" => cart.Order(),
+            "order-or-cancel" => CancelAfter(TimeSpan.FromSeconds(3), cart.Order),
+            "items" => cart.Items().WithBatchSize(1).ToListAsync().AsTask(),
+            "add" => cart.Add(new Line(Item: "tea")),
 #if !CHANGED
-        "pay" => cart.Pay(),
+            "pay" => cart.Pay(),
 #endif
-        "watch" => CancelAfter(TimeSpan.FromMilliseconds(200), cart.Watch),
-        "reserve" => ReserveWithRetry(cart),
-        _ => throw new ArgumentException($"there is no call {call}"),
-    };
+            "watch" => CancelAfter(TimeSpan.FromMilliseconds(200), cart.Watch),
+            "reserve" => ReserveWithRetry(cart),
+            _ => throw new ArgumentException($"there is no call {call}"),
+        };
 
     private async Task ReserveWithRetry(ICart cart)
     {
