@@ -1,7 +1,7 @@
 namespace Quark.Version;
 
 /// <summary>
-/// Lets one background task sleep until its time is over or somebody wakes it. Both packages compile this file.
+/// Lets one background task sleep for a given time, or until somebody wakes it. Both packages compile this file.
 /// </summary>
 internal sealed class Alarm
 {

@@ -6,7 +6,11 @@ internal readonly record struct BuildName(string Service, string Id)
     /// <summary>Takes QVT_SERVICE if no service is given. With a service, it appends QVT_BUILD to the id.</summary>
     public static BuildName WithVariables(string? service, string? id)
     {
-        service = string.IsNullOrEmpty(service) ? Variable("QVT_SERVICE") : service;
+        if (string.IsNullOrEmpty(service))
+        {
+            service = Variable("QVT_SERVICE");
+        }
+
         string?[] parts = [id, service.Length > 0 ? Variable("QVT_BUILD") : null];
         return new(service, string.Join('+', parts.Where(part => !string.IsNullOrEmpty(part))));
     }

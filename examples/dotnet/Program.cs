@@ -2,8 +2,8 @@
 // usage: dotnet run --project examples/dotnet http://localhost:7070 orders-1 11111
 //
 // With QVT_SERVICE and QVT_BUILD, the silo belongs to a service, and each new build gets a rollout.
-// QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's
-// token.
+// QVT_CLIENT_TLS_CA names the authority of the tracker's certificate,
+// and QVT_TOKEN_FILE the file with the silo's token.
 using System.Runtime.InteropServices;
 using Quark.Version.Client;
 using Quark.Version.V1;
@@ -13,6 +13,7 @@ if (args.Length != 3 || !uint.TryParse(args[2], out uint port))
     Console.Error.WriteLine("usage: Silo URL[,URL...] SILO-ID PORT");
     return 2;
 }
+
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
     signal.Cancel = stop.TrySetResult()
@@ -68,6 +69,7 @@ catch (Exception error) when (error is TrackerException or ArgumentException)
     Console.Error.WriteLine($"refused: {error.Message}");
     return 1;
 }
+
 Console.WriteLine("left");
 return 0;
 

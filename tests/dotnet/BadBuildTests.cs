@@ -51,6 +51,7 @@ public sealed class BadBuildTests : CountingTest
                 }
                 Task.WhenAll(Keys.Take(10).Select(key => call($"{key}-{round}"))).Ignore();
             }
+
             await Task.Delay(200);
             return kinds.Count == 0;
         });
@@ -83,6 +84,7 @@ public sealed class BadBuildTests : CountingTest
             );
             await Assert.ThrowsAnyAsync<Exception>(() => Risky(a, "counting", "bad").Count(1).ToListAsync().AsTask());
         }
+
         await Counted(a, "booking", calls: 5, failed: 1);
         Assert.Equal(1ul, (await Counts(a, "counting", seen => seen.Failed > 0)).Failed);
     }

@@ -18,6 +18,7 @@ public sealed class CallTests : TrackerTest
             {
                 good.End(failed: false);
             }
+
             counter.Begin("order-2").Dispose();
             lease.RenewNow();
             await TrackerCounts(5 * round, failed: 3 * round);
@@ -32,8 +33,10 @@ public sealed class CallTests : TrackerTest
             HangTime = TimeSpan.FromMilliseconds(50),
         };
         CallCounter counter = await StartCounting(lease);
+
         RunningCall call = counter.Begin("order-1");
         await TrackerCounts(1, failed: 1);
+
         call.End(failed: false);
         counter.Count(TimeSpan.Zero, failed: false);
         counter.Count(TimeSpan.Zero, failed: false);
@@ -77,10 +80,12 @@ public sealed class CallTests : TrackerTest
     {
         await using var lease = new SiloLease(Client, Describe("a"));
         CallCounter counter = await StartCounting(lease);
+
         await Qvtctl("silo unregister a");
         counter.CountFailure();
         lease.RenewNow();
         await Wait.Until(async () => await RecordOf("a") is { Status: Quark.Version.V1.SiloStatus.Active });
+
         counter.Count(TimeSpan.Zero, failed: false);
         await Wait.Until(() => lease.IsConfirmed);
         lease.RenewNow();
@@ -103,6 +108,7 @@ public sealed class CallTests : TrackerTest
                 actors.Note(hashes.Next(int.MinValue, int.MaxValue), nowMs);
             }
         }
+
         Assert.InRange(actors.Estimate(2 * MinuteMs), least, most);
         Assert.Equal(0u, actors.Estimate(2 * MinuteMs + 1000));
     }

@@ -23,7 +23,10 @@ public sealed class ConfigurationTests
     {
         QuarkVersionOptions options = Read(
             """
-            { "Cluster": "shop", "SiloId": "from-json", "stopGrace": "00:00:02.5", "Labels": { "zone": "z1" }, "RolloutMovesByType": { "cart": "none" } }
+            {
+                "Cluster": "shop", "SiloId": "from-json", "stopGrace": "00:00:02.5",
+                "Labels": { "zone": "z1" }, "RolloutMovesByType": { "cart": "none" }
+            }
             """
         );
         Assert.Equal(("shop", "from-code", 2.5), (options.Cluster, options.SiloId, options.StopGrace.TotalSeconds));

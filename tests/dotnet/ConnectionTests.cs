@@ -62,10 +62,12 @@ public sealed class ConnectionTests : TrackerTest
             new() { Endpoints = $"{listener.LocalEndpoint}", CallTimeout = Wait.Patience }
         );
         Task call = List(client);
+
         using var socket = await listener.AcceptTcpClientAsync();
         listener.Stop(); // so that the next tries of the call fail at once
         NetworkStream stream = socket.GetStream();
         await stream.ReadExactlyAsync(new byte[24]); // the preface of HTTP/2
+
         const byte Data = 0,
             Headers = 1,
             Settings = 4,
@@ -77,10 +79,12 @@ public sealed class ConnectionTests : TrackerTest
             await stream.ReadExactlyAsync(head);
             await stream.ReadExactlyAsync(new byte[(head[1] << 8) + head[2]]);
         } while (head[3] != Headers);
+
         static byte[] Frame(byte type, byte flags, byte id, byte[] body) =>
             [0, 0, (byte)body.Length, type, flags, 0, 0, 0, id, .. body];
         static byte[] Field(string name, string value) =>
             [0, (byte)name.Length, .. name.Select(c => (byte)c), (byte)value.Length, .. value.Select(c => (byte)c)];
+
         byte[] answer =
         [
             .. Frame(Settings, 0, 0, []),
@@ -93,6 +97,7 @@ public sealed class ConnectionTests : TrackerTest
             .. Frame(Data, 0, 1, new byte[5]),
             .. Frame(Headers, EndHeaders | EndStream, 1, Field("grpc-status", "0")),
         ];
+
         await stream.WriteAsync(answer);
         Assert.Contains("another codec", (await Assert.ThrowsAsync<TrackerException>(() => call)).Message);
     }
@@ -121,6 +126,7 @@ public sealed class ConnectionTests : TrackerTest
     {
         var (server, serverKey) = await MakeCertificate("tracker.invalid");
         var (own, ownKey) = await MakeCertificate("board.invalid");
+
         string made = await Child.RunAsync(
             Places.Program("qvtctl"),
             "token",
@@ -139,6 +145,7 @@ public sealed class ConnectionTests : TrackerTest
             "credentials",
             $"{Part("line")}\nboard reader clusters=* certificate=board.invalid\n"
         );
+
         await Tracker.StartAsync(
             durable: false,
             "--tls-cert",
@@ -152,6 +159,7 @@ public sealed class ConnectionTests : TrackerTest
             "--auth-file",
             credentials
         );
+
         TrackerClient Connect(Action<TrackerOptions> change)
         {
             var options = new TrackerOptions
@@ -207,6 +215,7 @@ public sealed class ConnectionTests : TrackerTest
                 TlsCa = server,
                 CallTimeout = Wait.Patience,
             };
+
             // Nobody listens at the second address. That error must not hide the one of TLS.
             return new(options, null, _ => [IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]);
         }

@@ -15,6 +15,7 @@ public sealed class CutTrackerTests : TwoTrackersTest
         using TrackerClient watcher = Connect(door.Address),
             silo = Connect(door.Address),
             caller = Connect(door.Address);
+
         await using var watch = new ClusterWatch(watcher);
         await using var lease = new SiloLease(silo, Describe("a"));
         await lease.StartAsync();
@@ -77,22 +78,22 @@ public sealed class CutTrackerTests : TwoTrackersTest
         await Other.ControlAsync("rollout start Order 9.0.0 --from 1.0.0 --steps 1%,2%,3%,4%,100% --step-time 1h");
         using TrackerClient client = Connect(Other.Address);
         var advance = new ControlRolloutRequest { ActorType = "Order", Action = RolloutAction.Advance };
+
         int tries = 0;
         var answer = await client.CallAsync(
             (tracker, call) =>
             {
                 var sent = tracker.ControlRolloutAsync(advance, call);
-                return tries++ > 0
-                    ? sent
-                    : new(
-                        Lose(sent.ResponseAsync),
-                        sent.ResponseHeadersAsync,
-                        sent.GetStatus,
-                        sent.GetTrailers,
-                        sent.Dispose
-                    );
+                if (tries++ > 0)
+                {
+                    return sent;
+                }
+
+                var lost = Lose(sent.ResponseAsync);
+                return new(lost, sent.ResponseHeadersAsync, sent.GetStatus, sent.GetTrailers, sent.Dispose);
             }
         );
+
         Assert.Equal((2, 1u), (tries, answer.Rollout.Step));
         Assert.Equal(
             2u,

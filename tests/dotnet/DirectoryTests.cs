@@ -28,8 +28,13 @@ public sealed class DirectoryTests : SiloTest
             Tracker.Folder
         );
         await redis.SaysAsync("Ready to accept");
-        async Task<string> StartWithoutPackage(string version) =>
-            $"{(await Start(version, version, options => options.Enabled = false)).Get<ILocalSiloDetails>().SiloAddress}";
+
+        async Task<string> StartWithoutPackage(string version)
+        {
+            TestSilo silo = await Start(version, version, options => options.Enabled = false);
+            return $"{silo.Get<ILocalSiloDetails>().SiloAddress}";
+        }
+
         string[] others = [await StartWithoutPackage("1.0.0"), await StartWithoutPackage("2.0.0")];
         string alike = await StartWithoutPackage("3.0.0");
 
@@ -38,6 +43,7 @@ public sealed class DirectoryTests : SiloTest
         {
             await log.Shows($"The silo {silo} uses another grain directory");
         }
+
         await Wait.Until(async () => (await Qvtctl("silo get new")).Contains("uses another grain directory"));
         Assert.DoesNotContain(log, line => line.Contains(alike));
     }

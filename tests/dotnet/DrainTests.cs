@@ -15,6 +15,7 @@ public sealed class DrainTests : SiloTest
         await Start("b");
         await a.Ask("local", Keys);
         await a.Grain("worker", "stateless").Ask();
+
         long now = Environment.TickCount64;
         await Wait.Until(() => Environment.TickCount64 > now);
         string[] hot = Keys[..10];
@@ -36,6 +37,7 @@ public sealed class DrainTests : SiloTest
         TestSilo b = await Start("b");
         await a.Ask("local", ["throws", "hangs", "moves"]);
         await b.Ask("local", ["throws"]); // b now has an address that will be out of date
+
         a.Script.OnDeactivate = key =>
             key switch
             {
@@ -43,9 +45,11 @@ public sealed class DrainTests : SiloTest
                 "hangs" => gate.Task,
                 _ => Task.CompletedTask,
             };
+
         await Qvtctl("silo drain a");
         await Wait.Until(() => (a.Moves("moved"), a.Moves("deactivated"), a.Moves("stuck")) == (1, 1, 1));
         Assert.NotEqual(DrainPhase.Empty, (await DrainOf("a"))?.Phase);
+
         gate.SetResult();
         await Wait.Until(async () => await DrainOf("a") is { Phase: DrainPhase.Empty });
         Assert.Equal([("b", 1), ("b", 2), ("b", 2)], await b.Ask("local", ["throws", "hangs", "moves"]));
@@ -58,10 +62,12 @@ public sealed class DrainTests : SiloTest
     {
         TestSilo a = await Start("a", configure: options => options.MoveTimeout = Wait.Patience);
         await Start("b");
+
         int calls = 0;
         a.Script.OnCall = _ => Interlocked.Increment(ref calls) == 1 ? gate.Task : Task.CompletedTask;
         Task longCall = a.Grain("local", "busy").Ask();
         await Wait.Until(() => calls == 1);
+
         await a.Ask("local", Keys);
         await Qvtctl("silo drain a");
         await Wait.Until(() => a.Moves("moved") == Keys.Length);
@@ -71,6 +77,7 @@ public sealed class DrainTests : SiloTest
         {
             await Operate("drain cancel a");
         }
+
         gate.SetResult();
         await longCall;
         Assert.Equal((isCancelled ? "a" : "b", 3), await a.Grain("local", "busy").Ask());

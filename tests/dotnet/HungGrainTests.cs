@@ -16,6 +16,7 @@ public sealed class HungGrainTests : SiloTest
             (options.HangTime, options.MoveTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(100))
         );
         IRisky[] grains = await PutOnTheNewSilo(a, Keys);
+
         int hanging = 0;
         b.Script.OnCall = _ =>
         {
@@ -30,6 +31,7 @@ public sealed class HungGrainTests : SiloTest
         {
             Assert.Contains("which was rolled back", (await Assert.ThrowsAsync<TimeoutException>(() => call)).Message);
         }
+
         await Wait.Until(() => !b.Get<Quark.Version.Orleans.Activations>().All.Any());
         Assert.All(await Task.WhenAll(grains.Select(grain => grain.Where())), silo => Assert.Equal("a", silo));
         Assert.Equal(0, b.Moves("stuck"));
@@ -47,6 +49,7 @@ public sealed class HungGrainTests : SiloTest
             )
         );
         IRisky grain = (await PutOnTheNewSilo(a, ["blocked"])).Single();
+
         TaskCompletionSource blocks = new(TaskCreationOptions.RunContinuationsAsynchronously),
             release = new();
         b.Script.OnCall = _ =>
@@ -55,6 +58,7 @@ public sealed class HungGrainTests : SiloTest
             release.Task.Wait();
             return Task.CompletedTask;
         };
+
         try
         {
             grain.Call().Ignore();

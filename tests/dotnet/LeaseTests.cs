@@ -32,16 +32,19 @@ public sealed class LeaseTests : TrackerTest
             Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) },
         };
         await lease.StartAsync();
+
         await Qvtctl("rollout rollback shop");
         await Wait.Until(() =>
         {
             lease.RenewNow();
             return Volatile.Read(ref beats) > 2;
         });
+
         Tracker.Kill();
         await Tracker.StartAsync(durable: false);
         lease.RenewNow();
         await Wait.Until(async () => await RecordOf("b") is not null);
+
         Service service = (
             await Client.CallAsync((tracker, call) => tracker.ListServicesAsync(new(), call))
         ).Services.Single();
@@ -58,10 +61,12 @@ public sealed class LeaseTests : TrackerTest
         await using var second = new SiloLease(Client, Describe("a"));
         await first.StartAsync();
         await second.StartAsync();
+
         first.RenewNow();
         await first.Superseded.WaitAsync(Wait.Patience);
         await first.DisposeAsync();
         Assert.Equal(SiloStatus.Active, (await RecordOf("a"))?.Status);
+
         await second.DisposeAsync();
         Assert.Equal(SiloStatus.Dead, (await RecordOf("a"))?.Status);
     }

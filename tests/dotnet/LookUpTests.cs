@@ -93,6 +93,7 @@ public sealed class LookUpTests : TrackerTest
         using var name = new HostName($"127.0.0.1:{server.Port}", Tracker.HttpAddress, Tracker.Address);
         using TrackerClient watcher = name.Connect(),
             silo = name.Connect();
+
         await using var watch = new ClusterWatch(watcher);
         await Wait.Until(() => name.Relays[0].Connections > 0);
         await using var lease = new SiloLease(silo, Describe("a"));

@@ -75,6 +75,7 @@ public sealed class MethodTests : TrackerTest
         {
             lease.Calls("Order").Begin(7, $"m{i}").End(failed: false, CallTiming.FirstAnswer);
         }
+
         CallCount[] reports = lease.TakeReport();
         MethodVotes.AddFirstAnswersAsMethods(reports);
 
@@ -143,6 +144,7 @@ public sealed class MethodTests : TrackerTest
                 lease.Calls("Order").Begin(i, "Pay").End(failed: false);
             }
         }
+
         var reports = lease.TakeReport().ToDictionary(report => report.ActorType);
         Assert.True(reports["Cart"] is { Failed: 20_000, Methods.Count: 63 });
         Assert.True(reports["Order"].Methods is [{ Calls: 500, Votes.Count: 128 }]);

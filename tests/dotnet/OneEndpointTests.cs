@@ -67,6 +67,7 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
         {
             Assert.NotNull((await Find(client)).Age);
         }
+
         Assert.InRange(name.Relays[0].Connections, 2, 5 + (elapsed.Elapsed.TotalSeconds / 3));
         Assert.NotNull(watch.Snapshot?.Silo("a"));
 

@@ -30,12 +30,13 @@ public sealed class PickTests : TrackerTest
     }
 
     [Fact]
-    public async Task TheEightNewestAnsweredQuestionsAreRemembered()
+    public async Task TheEightNewestAnsweredQueriesAreRemembered()
     {
         foreach (int minor in (int[])[0, 1, 2, 3, 4, 5, 6, 7, 0, 8])
         {
             await Client.PickAsync(new() { ActorType = "Order", Version = $"1.{minor}.0" });
         }
+
         await Client.PickAsync(
             new()
             {
@@ -48,7 +49,7 @@ public sealed class PickTests : TrackerTest
             Client.PickAsync(new() { ActorType = "Order", Version = "one" })
         );
 
-        DemandCount[] idle = Client.Questions.Idle();
+        DemandCount[] idle = Client.Queries.Idle();
         Assert.Equal(
             ["1.8.0", "1.0.0", "1.7.0", "1.6.0", "1.5.0", "1.4.0", "1.3.0", "1.2.0"],
             idle.Select(count => count.Version)
@@ -57,7 +58,7 @@ public sealed class PickTests : TrackerTest
     }
 
     [Fact]
-    public async Task QuestionsNameTheSiloWhileItHasItsLease()
+    public async Task QueriesNameTheSiloWhileItHasItsLease()
     {
         await Client.CallAsync(
             (tracker, call) => tracker.FindCompatibleSilosAsync(new() { ActorType = "Order", Caller = "web" }, call)
@@ -65,8 +66,8 @@ public sealed class PickTests : TrackerTest
         await using (var lease = new SiloLease(Client, Describe("a")))
         {
             await lease.StartAsync();
-            Assert.True(Client.Questions.Idle() is [{ Caller: "web", SiloId: "a", WithoutActor: true }]);
+            Assert.True(Client.Queries.Idle() is [{ Caller: "web", SiloId: "a", WithoutActor: true }]);
         }
-        Assert.True(Client.Questions.Idle() is [{ SiloId: "" }]);
+        Assert.True(Client.Queries.Idle() is [{ SiloId: "" }]);
     }
 }

@@ -35,6 +35,7 @@ public sealed class PlacementTests : SiloTest
         {
             Assert.All(await a.Ask(type, Keys), answer => Assert.Equal(("a", 1), answer));
         }
+
         await Operate("silo uncordon b");
         await Operate("silo cordon a");
         foreach (string type in Strategies)
@@ -44,6 +45,7 @@ public sealed class PlacementTests : SiloTest
             await Task.WhenAll(Keys.Select(key => a.Grain(type, key).MoveYourself()));
             Assert.All(await a.Ask(type, Keys), answer => Assert.Equal(("b", 3), answer));
         }
+
         Assert.Equal(("b", 1), await a.Get<IGrainFactory>().GetGrain<IBox<int>>("generic").Ask());
         Assert.Equal(("a", 1), await a.Grain("worker", "stateless").Ask());
 

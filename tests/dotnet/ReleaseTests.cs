@@ -41,6 +41,7 @@ public sealed class ReleaseTests : SiloTest
                 await Where(a, type)
             );
         }
+
         Assert.All(await Where(a, "counted"), silo => Assert.Equal("b", silo));
         Assert.All(await Where(b, "hashed"), silo => Assert.Equal("a", silo));
 

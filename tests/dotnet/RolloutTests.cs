@@ -12,6 +12,7 @@ public sealed class RolloutTests : SiloTest
         TestSilo b = await Start("b", "2.0.0");
         await a.Ask("local", Keys);
         await a.Ask("fixed", Keys);
+
         int calls = 1;
         foreach (
             string command in new[]

@@ -15,6 +15,7 @@ public sealed class RunningWorkTests : SiloTest
     {
         TestSilo a = await Start("a", configure: OneAtATime);
         await Start("b", "2.0.0");
+
         var listener = new Listener();
         await Busy(a, "ticking").SetTimer(TimeSpan.Zero, TimeSpan.FromMilliseconds(50));
         await Busy(a, "once").SetTimer(Hour, Timeout.InfiniteTimeSpan);
@@ -22,6 +23,7 @@ public sealed class RunningWorkTests : SiloTest
         await Busy(a, "ticks-from-start").SetTimer(Hour, Hour);
         await Busy(a, "obsolete").StartObsoleteTimer();
         await Busy(a, "observed").Subscribe(a.Get<IGrainFactory>().CreateObjectReference<IListener>(listener));
+
         await RollOut(a, "busy");
 
         string[] held = ["ticking", "once", "armed-by-call", "obsolete", "observed"];
@@ -82,12 +84,15 @@ public sealed class RunningWorkTests : SiloTest
             (options.MovesAtOnce, options.MoveTimeout) = (1, TimeSpan.FromMilliseconds(200));
         TestSilo a = await Start("a", configure: Impatient);
         await Start("b", "2.0.0", Impatient);
+
         IAsyncEnumerator<int> old = Busy(a, "old").Numbers().GetAsyncEnumerator();
         await old.MoveNextAsync();
+
         await Operate("rollout start busy 2.0.0 --steps 100% --step-time 1h");
         IAsyncEnumerator<int> fresh = Busy(a, "fresh").Numbers().GetAsyncEnumerator();
         await fresh.MoveNextAsync();
         await Busy(a, "fresh").SetTimer(Hour, Hour);
+
         await Task.Delay(TimeSpan.FromSeconds(1)); // several times MoveTimeout
         Assert.True(await old.MoveNextAsync());
         Assert.Equal("b", (await Busy(a, "fresh").Ask()).Silo);

@@ -68,10 +68,12 @@ public sealed class ServiceTests : SiloTest
         TestSilo a = await StartBuild("a", "shop", "f00d");
         TestSilo b = await StartBuild("b", "shop", "beef");
         await Operate("rollout pause shop");
+
         a.Script.OnCall = key => key.StartsWith("broken") ? throw new IOException() : Task.CompletedTask;
         b.Script.OnCall = _ => throw new IOException();
         IRisky Grain(string key) => a.Get<IGrainFactory>().GetGrain<IRisky>(GrainId.Create("counting", key));
         Task Rare(IRisky grain) => method == nameof(IRisky.Call) ? grain.Call() : grain.Count(1).ToListAsync().AsTask();
+
         int round = 0;
         await Wait.Until(async () =>
         {
@@ -84,6 +86,7 @@ public sealed class ServiceTests : SiloTest
             Array.ForEach([a, b], silo => silo.Get<TrackerLink>().Lease.RenewNow());
             return (await RolloutOf("shop")).Rollout.State == RolloutState.RolledBack;
         });
+
         Assert.Matches(
             $@"^counting\.{method} failed for (\d+) of \1 actors, against 0 of",
             (await RolloutOf("shop")).Rollout.Decision.Votes.Text
@@ -131,6 +134,7 @@ public sealed class ServiceTests : SiloTest
             leases.Add(new SiloLease(Client, silo));
             await leases[^1].StartAsync();
         }
+
         await Wait.Until(async () => (await RolloutOf("shop")).Rollout.State == RolloutState.Completed);
         await Wait.Until(async () => (await Qvtctl("rollout status billing")).Contains("holds the step: it is busy"));
         await Task.WhenAll(leases.Select(lease => lease.DisposeAsync().AsTask()));
@@ -161,6 +165,7 @@ public sealed class ServiceTests : SiloTest
                 .Build
                 .Id;
         }
+
         Assert.Equal(NameOf(typeof(PlainGrain), typeof(Places)), NameOf(typeof(Places), typeof(LocalGrain)));
         Assert.NotEqual(NameOf(typeof(PlainGrain), typeof(Places)), NameOf(typeof(PlainGrain)));
 

@@ -148,6 +148,7 @@ public sealed class SnapshotTests : TrackerTest
     public async Task FindsAgreeWithTheTrackerAmongServices(string selector)
     {
         await using var watch = new ClusterWatch(Client);
+
         // UTF-8 and UTF-16 put the last two types in different orders.
         static SiloInfo OfBuild(string id, string service, string build, string version = "1.0.0") =>
             new(Describe(id, version))
@@ -194,6 +195,7 @@ public sealed class SnapshotTests : TrackerTest
             await (step is SiloInfo silo ? Register(silo) : Qvtctl($"{step}"));
             await ExpectTheSameFinds($"{step}", watch);
         }
+
         Assert.Equal(
             [Standing.Untried, Standing.Proven, Standing.Rejected],
             watch.Snapshot!.Service("shop")!.Builds.Select(build => build.Standing).Distinct().Order()

@@ -20,6 +20,7 @@ public sealed class StuckMoveTests : SiloTest
         await Operate("rollout start plain 2.0.0 --steps 100%:approval");
         await Wait.Until(async () => await HoldOf(hangsOn) == "grains of plain hang in a move or in their activation");
         await Qvtctl("rollout approve plain");
+
         // The old silo waits until the grain has started on the new one, so it holds the step in both cases.
         await Wait.Until(async () =>
             (await Qvtctl("rollout status plain")).Contains("\"a\" holds the step: grains of plain")
@@ -34,8 +35,10 @@ public sealed class StuckMoveTests : SiloTest
         SiloInfo otherType = new(Describe("other type")) { Labels = { ["qvt.hold"] = "it is busy" } };
         otherType.ActorTypeVersions.Clear();
         await Register(otherType);
+
         await Register(new SiloInfo(Describe("dead")) { Labels = { otherType.Labels } });
         await Qvtctl("silo unregister dead");
+
         await using var lease = new SiloLease(Client, Describe("new", "2.0.0", leaseSeconds: 6));
         await lease.StartAsync();
         await Qvtctl("rollout start Order 2.0.0 --from 1.0.0 --steps 100%:1s");

@@ -144,6 +144,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
         {
             answers.AddRange(await VisitAll());
         }
+
         output.WriteLine($"{answers.Count(answer => answer is null)} of {answers.Count} requests failed");
         await work;
         return answers;
@@ -185,6 +186,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     {
         var (port, webPort) = (Places.FreePort(), Places.FreePort());
         primary ??= new IPEndPoint(IPAddress.Loopback, port);
+
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(server => server.Listen(IPAddress.Loopback, webPort));
         builder.Configuration["QuarkVersions:WebPort"] = $"{webPort}";
@@ -199,6 +201,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
                 })
         );
         SiloTest.SetInterfaceVersion(builder.Services, typeof(IProbe), interfaceVersion);
+
         var script = new Script
         {
             OnCall = key => key.Split('-')[0] == broken ? throw new IOException() : Task.CompletedTask,
@@ -208,6 +211,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
         {
             builder.Services.AddHostedService(_ => witness);
         }
+
         WebApplication app = builder.Build();
         var started = new TestSilo(app);
         app.MapPost("/carts/{id}", async (int id) =>
@@ -217,6 +221,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
             await started.Grain("plain", $"visitor-{id}").Ask();
             return build;
         });
+
         await app.StartAsync();
         silos.Push(started);
         return started;

@@ -7,16 +7,16 @@ namespace Tests;
 public sealed class WrapperTests
 {
     [Fact]
-    public void QuestionsNameTheSiloOfTheWrapperUnlessTheProgramHasItsOwn()
+    public void QueriesNameTheSiloOfTheWrapperUnlessTheProgramHasItsOwn()
     {
         Environment.SetEnvironmentVariable("QVT_SILO_ID", "wrapped");
-        var questions = new Questions("");
+        var queries = new Queries("");
         Environment.SetEnvironmentVariable("QVT_SILO_ID", null);
 
         var count = new DemandCount { Caller = "web" };
-        Assert.Equal("wrapped", questions.WithSilo(count).SiloId);
+        Assert.Equal("wrapped", queries.WithSilo(count).SiloId);
 
-        questions.AddSilo("own");
-        Assert.Equal("own", questions.WithSilo(count).SiloId);
+        queries.AddSilo("own");
+        Assert.Equal("own", queries.WithSilo(count).SiloId);
     }
 }

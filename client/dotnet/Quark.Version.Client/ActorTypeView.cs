@@ -35,32 +35,15 @@ public sealed class ActorTypeView
         state = record ?? new ActorTypeState { ActorType = name };
         hasState = record is not null;
         this.selector = selector;
+
         Current = state.CurrentVersion.Length > 0 ? ActorVersion.Parse(state.CurrentVersion) : null;
         Target = Rollout > 0 ? ActorVersion.Parse(state.TargetVersion) : null;
         Overflow = state.Rollout != Rollout ? ActorVersion.Parse(state.TargetVersion) : null;
         rolledBack = [.. state.RolledBackVersions.Select(ActorVersion.Parse)];
-        eligible =
-        [
-            .. snapshot
-                .Silos.Where(IsEligible)
-                .OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
-                .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version))
-                {
-                    Build = snapshot.BuildOf(silo),
-                })
-                .Where(offer =>
-                    offer.Build is not { Record.LacksStates: true }
-                    || offer.Silo.ActorTypeVersions[name].StateSchema is null
-                ),
-        ];
-        Builds =
-        [
-            .. eligible
-                .Where(offer => !offer.Silo.Suspect)
-                .Select(offer => offer.Build)
-                .OfType<ServiceBuild>()
-                .Distinct(),
-        ];
+
+        eligible = EligibleOffers(name, snapshot);
+        IEnumerable<Offer> trusted = eligible.Where(offer => !offer.Silo.Suspect);
+        Builds = [.. trusted.Select(offer => offer.Build).OfType<ServiceBuild>().Distinct()];
     }
 
     /// <summary>The order in which versions and builds stand in for the one that an actor belongs to.</summary>
@@ -105,10 +88,15 @@ public sealed class ActorTypeView
         {
             return null;
         }
+
         bool isTaken =
             state.Rollout > 0
             && RolloutSlots.Takes(state.Rollout, state.BasisPoints, RolloutSlots.Slot(state.ActorType, actorId));
-        return isTaken ? Target ?? Overflow : Current;
+        if (!isTaken)
+        {
+            return Current;
+        }
+        return Target ?? Overflow;
     }
 
     /// <summary>
@@ -128,35 +116,60 @@ public sealed class ActorTypeView
     public IReadOnlyList<Offer> FindBest(string actorId = "", Func<SiloInfo, bool>? among = null) =>
         Choose(actorId, among, onlyFirstTurn: true);
 
+    private Offer[] EligibleOffers(string name, ClusterSnapshot snapshot)
+    {
+        IEnumerable<SiloInfo> silos = snapshot.Silos.Where(IsEligible);
+        return [.. silos.OrderBy(silo => silo.SiloId, StringComparer.Ordinal).Select(OfferOf).Where(HasItsStates)];
+
+        Offer OfferOf(SiloInfo silo) =>
+            new(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version)) { Build = snapshot.BuildOf(silo) };
+
+        bool HasItsStates(Offer offer) =>
+            offer.Build is not { Record.LacksStates: true } || offer.Silo.ActorTypeVersions[name].StateSchema is null;
+    }
+
     private Offer[] Choose(string actorId, Func<SiloInfo, bool>? among, bool onlyFirstTurn)
     {
         ActorVersion? wanted = VersionOf(actorId);
-        Offer[] offers = among is null ? eligible : Array.FindAll(eligible, offer => among(offer.Silo));
+        Offer[] offers = eligible;
+        if (among is not null)
+        {
+            offers = Array.FindAll(offers, offer => among(offer.Silo));
+        }
+
         offers = Prefer(offers, offer => !offer.Silo.Suspect);
         offers = KeepBestBuilds(offers, actorId);
         if (offers.Any(offer => offer.FollowsType && offer.Version == wanted))
         {
             offers = Array.FindAll(offers, offer => !offer.FollowsType || offer.Version == wanted);
         }
+
         bool selects = selector is Selector.Latest or Selector.Minimum;
         if (!selects && !onlyFirstTurn)
         {
             return offers;
         }
+
         Turn best = selector == Selector.Latest || wanted is not null ? Turn.Current : Turn.Any;
-        Turn? first = offers.Min(offer => (Turn?)TurnOf(offer, best, hasActor: actorId.Length > 0));
-        Offer[] firstOffers = Array.FindAll(offers, offer =>
-            TurnOf(offer, best, hasActor: actorId.Length > 0) == first
-        );
+        bool hasActor = actorId.Length > 0;
+        Turn? first = offers.Min(offer => (Turn?)TurnOf(offer, best, hasActor));
+        Offer[] firstOffers = Array.FindAll(offers, offer => TurnOf(offer, best, hasActor) == first);
         if (!selects)
         {
             return firstOffers;
         }
-        ActorVersion? selected =
-            selector == Selector.Latest
-                ? firstOffers.Max(offer => offer.Version)
-                : firstOffers.Min(offer => offer.Version);
+
+        ActorVersion? selected = SelectVersion(firstOffers);
         return Array.FindAll(onlyFirstTurn ? firstOffers : offers, offer => offer.Version == selected);
+    }
+
+    private ActorVersion? SelectVersion(Offer[] offers)
+    {
+        if (selector == Selector.Latest)
+        {
+            return offers.Max(offer => offer.Version);
+        }
+        return offers.Min(offer => offer.Version);
     }
 
     /// <summary>
@@ -170,6 +183,7 @@ public sealed class ActorTypeView
         {
             return offers;
         }
+
         int? slot = actorId.Length > 0 ? RolloutSlots.Slot(state.ActorType, actorId) : null;
         ServiceBuild[] worse = Array.FindAll(builds, build => builds.Any(other => other.IsBetterThan(build, slot)));
         Offer[] best = Array.FindAll(offers, offer => !worse.Contains(offer.Build));
@@ -189,6 +203,7 @@ public sealed class ActorTypeView
             { Record.Standing: Standing.Rejected } => Turn.RolledBack,
             _ => Turn.Third,
         };
+
         Turn ofVersion = offer.Version switch
         {
             var version when !offer.FollowsType || !hasState || version == Current => best,
@@ -196,6 +211,7 @@ public sealed class ActorTypeView
             var version when IsRolledBack(version) => Turn.RolledBack,
             _ => Target is null ? Turn.Any : Turn.Third,
         };
+
         return ofBuild > ofVersion ? ofBuild : ofVersion;
     }
 
@@ -208,7 +224,10 @@ public sealed class ActorTypeView
         && (state.StateFloor == 0 || offered.StateSchema is null || Reads(offered.StateSchema, state.StateFloor));
 
     // A silo can also read what it writes.
-    private static bool Reads(StateSchema schema, uint number) =>
-        (schema.Writes > 0 ? Math.Min(schema.ReadsMin, schema.Writes) : schema.ReadsMin) <= number
-        && number <= Math.Max(schema.ReadsMax, schema.Writes);
+    private static bool Reads(StateSchema schema, uint number)
+    {
+        uint oldest = schema.Writes > 0 ? Math.Min(schema.ReadsMin, schema.Writes) : schema.ReadsMin;
+        uint newest = Math.Max(schema.ReadsMax, schema.Writes);
+        return oldest <= number && number <= newest;
+    }
 }

@@ -21,25 +21,38 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
     private static partial Regex Form();
 
     /// <summary>Reads a version.</summary>
-    /// <exception cref="FormatException">The text is no version.</exception>
-    public static ActorVersion Parse(string text) =>
-        TryParse(text, out ActorVersion? version)
-            ? version
-            : throw new FormatException($"\"{text}\" is no version such as 2.1.0");
+    /// <exception cref="FormatException">The text is not a valid version.</exception>
+    public static ActorVersion Parse(string text)
+    {
+        if (!TryParse(text, out ActorVersion? version))
+        {
+            throw new FormatException($"\"{text}\" is not a valid version, such as 2.1.0");
+        }
+        return version;
+    }
 
     /// <summary>Reads every version that the tracker accepts. The tracker is stricter about pre-releases.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out ActorVersion? version)
     {
+        version = null;
         Match match = Form().Match(text);
+        if (!match.Success)
+        {
+            return false;
+        }
+
         uint[] parts = new uint[4];
         CaptureCollection numbers = match.Groups["part"].Captures;
-        bool fits =
-            match.Success
-            && Enumerable
-                .Range(0, numbers.Count)
-                .All(index => uint.TryParse(numbers[index].ValueSpan, out parts[index]));
-        version = fits ? new ActorVersion(parts, match.Groups["pre"].Value) : null;
-        return fits;
+        for (int index = 0; index < numbers.Count; index++)
+        {
+            if (!uint.TryParse(numbers[index].ValueSpan, out parts[index]))
+            {
+                return false;
+            }
+        }
+
+        version = new ActorVersion(parts, match.Groups["pre"].Value);
+        return true;
     }
 
     /// <summary>Orders as SemVer 2.0.0 does, with a fourth number after the third.</summary>
@@ -49,21 +62,25 @@ public sealed partial record ActorVersion : IComparable<ActorVersion>
         {
             return 1;
         }
+
         int order = (numbers, preRelease.Length == 0).CompareTo((other.numbers, other.preRelease.Length == 0));
         if (order != 0 || preRelease == other.preRelease)
         {
             return order;
         }
+
         string[] mine = preRelease.Split('.');
         string[] theirs = other.preRelease.Split('.');
         return mine.Zip(theirs, CompareIdentifiers).FirstOrDefault(each => each != 0, mine.Length - theirs.Length);
     }
 
     /// <summary>Three numbers, the fourth unless it is 0, and the pre-release.</summary>
-    public override string ToString() =>
-        $"{numbers.Major}.{numbers.Minor}.{numbers.Patch}"
-        + (numbers.Revision > 0 ? $".{numbers.Revision}" : "")
-        + (preRelease.Length > 0 ? $"-{preRelease}" : "");
+    public override string ToString()
+    {
+        string revision = numbers.Revision > 0 ? $".{numbers.Revision}" : "";
+        string suffix = preRelease.Length > 0 ? $"-{preRelease}" : "";
+        return $"{numbers.Major}.{numbers.Minor}.{numbers.Patch}{revision}{suffix}";
+    }
 
     private static int CompareIdentifiers(string a, string b) =>
         (a.All(char.IsAsciiDigit), b.All(char.IsAsciiDigit)) switch

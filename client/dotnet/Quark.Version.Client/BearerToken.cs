@@ -25,7 +25,10 @@ internal sealed class BearerToken
     {
         try
         {
-            token = file is null ? token : Read(file);
+            if (file is not null)
+            {
+                token = Read(file);
+            }
         }
         catch (ArgumentException)
         {
@@ -39,8 +42,13 @@ internal sealed class BearerToken
             Check(File.ReadLines(path).FirstOrDefault("").Trim())
         );
 
-    private static string Check(string text) =>
-        text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~')
-            ? text
-            : throw new ArgumentException("Token must be one word of printable ASCII, as `qvtctl token new` prints it");
+    private static string Check(string text)
+    {
+        bool isOneWord = text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
+        if (!isOneWord)
+        {
+            throw new ArgumentException("Token must be one word of printable ASCII, as `qvtctl token new` prints it");
+        }
+        return text;
+    }
 }

@@ -54,10 +54,12 @@ public sealed class CallCounter
     public RunningCall Begin<TId>(TId actorId, string? method, bool followsShare)
         where TId : notnull
     {
-        NamedCall? named =
-            method is not null && lease.WantsVotes
-                ? new(method, RolloutSlots.Slot(actorType, actorId.ToString() ?? ""))
-                : null;
+        NamedCall? named = null;
+        if (method is not null && lease.WantsVotes)
+        {
+            named = new(method, RolloutSlots.Slot(actorType, actorId.ToString() ?? ""));
+        }
+
         actors.Note(followsShare ? HashCode.Combine(actorId) : 0, Environment.TickCount64);
         long number = Interlocked.Increment(ref lastNumber);
         running[number] = (Stopwatch.GetTimestamp(), named);
@@ -96,6 +98,7 @@ public sealed class CallCounter
         {
             End(hanging.Key, failed: true, CallTiming.Usual);
         }
+
         var report = new CallCount { ActorType = actorType, Version = version };
         for (int i = 0; i <= NoBucket; i++)
         {
@@ -108,14 +111,19 @@ public sealed class CallCounter
                 report.LatencyBuckets.Add(ok + failed);
             }
         }
+
         if (report.Ok + report.Failed == 0)
         {
             return null;
         }
+
         report.Actors = actors.Estimate(Environment.TickCount64);
         lease.Methods.MoveTo(report);
         return report;
     }
+
+    private static int BucketOf(double milliseconds) =>
+        Math.Min(64 - BitOperations.LeadingZeroCount((ulong)milliseconds), Buckets - 1);
 
     private void Count(TimeSpan took, bool failed, NamedCall? named, CallTiming timing)
     {
@@ -129,16 +137,16 @@ public sealed class CallCounter
         // Where first answers have none, those of failed calls would take their place.
         bool hasBucket = timing == CallTiming.Usual && !(failed && named is not null);
         double milliseconds = Math.Max(took.TotalMilliseconds, lease.FastEnough.TotalMilliseconds);
-        int? bucket = hasBucket
-            ? Math.Min(64 - BitOperations.LeadingZeroCount((ulong)milliseconds), Buckets - 1)
-            : null;
-        ref ulong count = ref (failed ? failedCalls : goodCalls)[bucket ?? NoBucket];
+        int? bucket = hasBucket ? BucketOf(milliseconds) : null;
 
+        ulong[] calls = failed ? failedCalls : goodCalls;
+        ref ulong count = ref calls[bucket ?? NoBucket];
         if (named is null)
         {
             Interlocked.Increment(ref count);
             return;
         }
+
         lock (lease.Methods)
         {
             Interlocked.Increment(ref count);

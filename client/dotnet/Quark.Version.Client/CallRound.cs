@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quark.Version.Client;
 
-/// <summary>Sends one call to one tracker after the other, until one answers or the time is over.</summary>
+/// <summary>Sends one call to one tracker after the other, until one answers or the call times out.</summary>
 /// <remarks>
 /// The try at a silent tracker stays open while the next tracker is asked, because the tracker may only be slow.
 /// </remarks>

@@ -13,25 +13,32 @@ internal static partial class Channels
 {
     public static Uri[] ParseEndpoints(TrackerOptions options)
     {
-        string[] texts = options.Endpoints?.Split(
-            ',',
-            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
-        ) ?? [];
+        const StringSplitOptions WithoutBlanks = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
+        string[] texts = options.Endpoints?.Split(',', WithoutBlanks) ?? [];
         if (texts.Length == 0)
         {
             throw new ArgumentException(
                 "Endpoints names no tracker; set it or QVT_ENDPOINTS, for example to http://localhost:7070"
             );
         }
-        bool wantsTls =
-            options.Tls || (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
+
+        bool hasTlsOption = (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
+        bool wantsTls = options.Tls || hasTlsOption;
         return [.. texts.Select(text => ParseAddress(text, wantsTls))];
     }
 
     /// <summary>The certificates as they are on disk now. A new key always comes with a new certificate.</summary>
     public static string Certificates(TrackerOptions options) =>
-        (options.TlsCa is null ? "" : OptionFile.Read(nameof(options.TlsCa), options.TlsCa, File.ReadAllText))
-        + (options.TlsCert is null ? "" : OptionFile.Read(nameof(options.TlsCert), options.TlsCert, File.ReadAllText));
+        ReadIfSet(nameof(options.TlsCa), options.TlsCa) + ReadIfSet(nameof(options.TlsCert), options.TlsCert);
+
+    private static string ReadIfSet(string option, string? path)
+    {
+        if (path is null)
+        {
+            return "";
+        }
+        return OptionFile.Read(option, path, File.ReadAllText);
+    }
 
     [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?:dns:///)?(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
     private static partial Regex AddressForm();
@@ -42,14 +49,20 @@ internal static partial class Channels
         {
             throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");
         }
+
         Match form = AddressForm().Match(text);
-        string url = form.Groups["bare"].Success
-            ? $"{(wantsTls ? "https" : "http")}://{form.Groups["bare"].Value}"
-            : text;
+        string url = text;
+        if (form.Groups["bare"] is { Success: true } bare)
+        {
+            string scheme = wantsTls ? "https" : "http";
+            url = $"{scheme}://{bare.Value}";
+        }
+
         if (!form.Success || !Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Port == 0)
         {
             throw new ArgumentException(
-                $"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT, dns:///HOST:PORT or HOST:PORT"
+                $"Endpoints has \"{text}\"; "
+                    + "an address is http://HOST:PORT, https://HOST:PORT, dns:///HOST:PORT or HOST:PORT"
             );
         }
         if (wantsTls && address.Scheme != Uri.UriSchemeHttps)
@@ -63,7 +76,7 @@ internal static partial class Channels
 
     public static SslClientAuthenticationOptions ReadTls(TrackerOptions options)
     {
-        if (options.TlsCert is null != options.TlsKey is null)
+        if ((options.TlsCert is null) != (options.TlsKey is null))
         {
             throw new ArgumentException("TlsCert and TlsKey must be set together");
         }
@@ -71,6 +84,7 @@ internal static partial class Channels
         {
             throw new ArgumentException($"TlsServerName is \"{name}\"; it must be a host name");
         }
+
         var tls = new SslClientAuthenticationOptions();
         if (options.TlsCa is not null)
         {
@@ -83,6 +97,7 @@ internal static partial class Channels
                 OptionFile.Read(nameof(options.TlsCa), options.TlsCa, ReadCertificates)
             );
         }
+
         if (options is { TlsCert: { } certificate, TlsKey: { } key })
         {
             var chain = OptionFile.Read(nameof(options.TlsCert), certificate, ReadCertificates);
@@ -98,7 +113,11 @@ internal static partial class Channels
     {
         var certificates = new X509Certificate2Collection();
         certificates.ImportFromPemFile(path);
-        return certificates.Count > 0 ? certificates : throw new CryptographicException("It has no PEM certificate.");
+        if (certificates.Count == 0)
+        {
+            throw new CryptographicException("It has no PEM certificate.");
+        }
+        return certificates;
     }
 
     /// <summary>Makes a channel to one address of an endpoint. Requests and TLS use the name of the endpoint.</summary>
@@ -147,6 +166,7 @@ internal static partial class Channels
         )
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+
             string type = response.Content.Headers.ContentType?.MediaType?.ToLowerInvariant() ?? "";
             bool isOtherCodec =
                 type.StartsWith("application/grpc+", StringComparison.Ordinal) && type != "application/grpc+proto";

@@ -44,32 +44,40 @@ public sealed class ClusterSnapshot
     /// <summary>
     /// The build of a silo. Null if the silo belongs to no service. Silos of one build get the same object.
     /// </summary>
-    public ServiceBuild? BuildOf(SiloInfo silo) =>
-        builds.GetOrAdd(
-            (silo.Service, BuildKeys.GetValue(silo, static silo => new(ServiceBuild.KeyOf(silo))).Value),
+    public ServiceBuild? BuildOf(SiloInfo silo)
+    {
+        ulong key = BuildKeys.GetValue(silo, static silo => new(ServiceBuild.KeyOf(silo))).Value;
+        return builds.GetOrAdd(
+            (silo.Service, key),
             static (build, self) => self.MakeBuild(build.Service, build.Key),
             this
         );
+    }
+
+    private ServiceBuild? MakeBuild(string name, ulong key)
+    {
+        Service? service = name.Length > 0 ? Service(name) : ServiceOfUnnamedBuild(key);
+        return service is null ? null : new ServiceBuild(service, key);
+    }
 
     // A service may list the silos that ran before it had its name as one of its builds.
-    private ServiceBuild? MakeBuild(string name, ulong key) =>
-        (
-            name.Length > 0
-                ? Service(name)
-                : Records
-                    .Values.Select(record => record.Service)
-                    .Where(service => service?.Builds.Any(build => build.Unnamed && build.Key == key) == true)
-                    .MinBy(service => service.Name, StringComparer.Ordinal)
-        )
-            is { } found
-            ? new ServiceBuild(found, key)
-            : null;
+    private Service? ServiceOfUnnamedBuild(ulong key) =>
+        Records
+            .Values.Select(record => record.Service)
+            .Where(service => service?.Builds.Any(build => build.Unnamed && build.Key == key) == true)
+            .MinBy(service => service.Name, StringComparer.Ordinal);
 
-    private ActorTypeView MakeView(string name) =>
-        new(name, Get(RecordKind.ActorType, name)?.ActorType, SelectorOf(name) ?? SelectorOf("") ?? Selector.All, this);
+    private ActorTypeView MakeView(string name)
+    {
+        Selector selector = SelectorOf(name) ?? SelectorOf("") ?? Selector.All;
+        return new(name, Get(RecordKind.ActorType, name)?.ActorType, selector, this);
+    }
 
-    private Selector? SelectorOf(string policy) =>
-        Get(RecordKind.Policy, policy)?.Policy.Selector is { } selector and not Selector.Unspecified ? selector : null;
+    private Selector? SelectorOf(string policy)
+    {
+        Selector? selector = Get(RecordKind.Policy, policy)?.Policy.Selector;
+        return selector == Selector.Unspecified ? null : selector;
+    }
 
     private Record? Get(RecordKind kind, string key) => Records.GetValueOrDefault((kind, key));
 }

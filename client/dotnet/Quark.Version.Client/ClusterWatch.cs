@@ -10,7 +10,7 @@ namespace Quark.Version.Client;
 /// <summary>
 /// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped.
 /// It leaves a tracker that is silent or cut from its store.
-/// It also repeats the client's newest questions, so that releases keep the silos that these need.
+/// It also repeats the client's newest queries, so that releases keep the silos that these need.
 /// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
@@ -51,13 +51,14 @@ public sealed class ClusterWatch : IAsyncDisposable
     /// <param name="client">Says which cluster.</param>
     /// <param name="demand">Returns which versions this process needed since it was last asked.</param>
     /// <param name="repeatsDemand">
-    /// Whether the process may need these versions again at any time. The watch then repeats them as idle questions.
+    /// Whether the process may need these versions again at any time. The watch then repeats them as idle queries.
     /// </param>
     public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand, bool repeatsDemand)
     {
         this.repeatsDemand = repeatsDemand;
         this.client = client;
         this.demand = demand;
+
         retry = new Retry(client.Logger, $"watch of the cluster {client.Cluster}");
         watching = Task.Run(KeepWatchingAsync);
     }
@@ -135,6 +136,7 @@ public sealed class ClusterWatch : IAsyncDisposable
         using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
         walk = null;
         long? repeatedAt = null;
+
         // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those
         // records.
         RecordKind[] kinds = [RecordKind.ActorType, RecordKind.Homes, RecordKind.Service];
@@ -147,6 +149,7 @@ public sealed class ClusterWatch : IAsyncDisposable
                 AnswersFinds = true,
             }
         );
+
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);
@@ -155,6 +158,7 @@ public sealed class ClusterWatch : IAsyncDisposable
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "the tracker is cut from its store"));
             }
+
             bool wasLive = isLive;
             Apply(message);
             isLive = walk is null;
@@ -162,20 +166,22 @@ public sealed class ClusterWatch : IAsyncDisposable
             {
                 continue;
             }
+
             position = message.Position ?? position;
             retry.Succeeded();
             Announce();
+
             var reply = new WatchRequest { Acknowledged = position, Counts = { TakeDemand() } };
             if (!wasLive || message.Change is { AckWanted: true } || reply.Counts.Count > 0)
             {
                 await SendAsync(reply);
             }
 
-            // After a new stream or a walk, the tracker may not know the questions.
+            // After a new stream or a walk, the tracker may not know the queries.
             if (!wasLive || repeatedAt is null || Stopwatch.GetElapsedTime(repeatedAt.Value) >= RepeatEvery)
             {
                 repeatedAt = Stopwatch.GetTimestamp();
-                foreach (DemandCount[] idle in client.Questions.Idle().Chunk(MostCountsInRequest))
+                foreach (DemandCount[] idle in client.Queries.Idle().Chunk(MostCountsInRequest))
                 {
                     await SendAsync(new() { Counts = { idle } });
                 }
@@ -193,9 +199,9 @@ public sealed class ClusterWatch : IAsyncDisposable
         DemandCount[] counts = [.. demand?.Invoke() ?? []];
         if (repeatsDemand)
         {
-            Array.ForEach(counts, client.Questions.Remember);
+            Array.ForEach(counts, client.Queries.Remember);
         }
-        return Array.ConvertAll(counts, client.Questions.WithSilo);
+        return Array.ConvertAll(counts, client.Queries.WithSilo);
     }
 
     /// <summary>Readers see the records of a walk only when it is over.</summary>
@@ -205,26 +211,50 @@ public sealed class ClusterWatch : IAsyncDisposable
         {
             return;
         }
+
         if (message.EventCase == Event.Reset)
         {
             walk = ImmutableDictionary.CreateBuilder<(RecordKind, string), Record>();
         }
-        var records = walk
-            ?? snapshot?.Records.ToBuilder()
-            ?? throw new InvalidDataException("The watch began without a walk");
-        foreach (Record put in message.Record is { } record ? [record] : message.Change?.Puts ?? [])
+
+        var records = walk ?? snapshot?.Records.ToBuilder();
+        if (records is null)
+        {
+            throw new InvalidDataException("The watch began without a walk");
+        }
+
+        foreach (Record put in PutsOf(message))
         {
             records[(put.Kind, put.Key)] = put;
         }
-        foreach (RecordKey deleted in message.Removed is { } key ? [key] : message.Change?.Deletes ?? [])
+        foreach (RecordKey deleted in DeletesOf(message))
         {
             records.Remove((deleted.Kind, deleted.Key));
         }
+
         if (walk is null || message.EventCase == Event.WalkEnd)
         {
             walk = null;
             snapshot = new ClusterSnapshot(message.Position ?? position ?? new(), records.ToImmutable());
         }
+    }
+
+    private static IEnumerable<Record> PutsOf(WatchResponse message)
+    {
+        if (message.Record is { } record)
+        {
+            return [record];
+        }
+        return message.Change?.Puts ?? [];
+    }
+
+    private static IEnumerable<RecordKey> DeletesOf(WatchResponse message)
+    {
+        if (message.Removed is { } key)
+        {
+            return [key];
+        }
+        return message.Change?.Deletes ?? [];
     }
 
     private void Announce() =>

@@ -31,21 +31,18 @@ internal sealed class MethodVotes
         int room = Places - reports.Sum(report => report.Methods.Count);
         foreach (CallCount report in reports)
         {
-            EndpointCalls[] added =
-            [
-                .. report
-                    .Methods.Select(FirstAnswersOf)
-                    .Where(method => method.Votes.Count > 0 && IsValid(method.Endpoint))
-                    .Take(room),
-            ];
+            EndpointCalls[] added = [.. report.Methods.Select(FirstAnswersOf).Where(IsWorthSending).Take(room)];
             report.Methods.Add(added);
             room -= added.Length;
         }
+
+        static bool IsWorthSending(EndpointCalls method) => method.Votes.Count > 0 && IsValid(method.Endpoint);
     }
 
     public void Note(string actorType, NamedCall call, Answer answer)
     {
-        if ((Find(actorType, call.Method) ?? TakePlace(actorType, call.Method)) is { } method)
+        Method? method = Find(actorType, call.Method) ?? TakePlace(actorType, call.Method);
+        if (method is not null)
         {
             method.Weight++;
             method.Count(answer);
@@ -62,22 +59,22 @@ internal sealed class MethodVotes
         methods.RemoveAll(method => method.ActorType == report.ActorType);
     }
 
-    private static EndpointCalls FirstAnswersOf(EndpointCalls method) =>
-        new()
+    private static EndpointCalls FirstAnswersOf(EndpointCalls method)
+    {
+        var first = new EndpointCalls { Endpoint = $"{method.Endpoint} (first)" };
+        foreach (Vote vote in method.Votes.Where(vote => vote.FirstTimeMs > 0))
         {
-            Endpoint = $"{method.Endpoint} (first)",
-            Votes =
-            {
-                method
-                    .Votes.Where(vote => vote.FirstTimeMs > 0)
-                    .Select(vote => new Vote
-                    {
-                        Slot = vote.Slot,
-                        Kind = VoteKind.Good,
-                        TimeMs = vote.FirstTimeMs,
-                    }),
-            },
-        };
+            first.Votes.Add(
+                new Vote
+                {
+                    Slot = vote.Slot,
+                    Kind = VoteKind.Good,
+                    TimeMs = vote.FirstTimeMs,
+                }
+            );
+        }
+        return first;
+    }
 
     private static bool IsValid(string name) =>
         Encoding.UTF8.GetByteCount(name) is > 0 and <= MostNameBytes
@@ -102,13 +99,22 @@ internal sealed class MethodVotes
         {
             return null;
         }
+
         if (methods.Count < Places)
         {
             methods.Add(new Method(actorType, name));
             return methods[^1];
         }
+
         int place = (int)(misses++ % Places);
-        return --methods[place].Weight > 0 ? null : methods[place] = new Method(actorType, name);
+        methods[place].Weight--;
+        if (methods[place].Weight > 0)
+        {
+            return null;
+        }
+
+        methods[place] = new Method(actorType, name);
+        return methods[place];
     }
 
     private sealed class Method(string actorType, string name)
@@ -149,6 +155,7 @@ internal sealed class MethodVotes
                 votesBySlot[slot] = vote = new Vote { Slot = (uint)slot, Kind = kind };
                 Report.Votes.Add(vote);
             }
+
             if (vote?.Kind != kind)
             {
                 return;

@@ -13,6 +13,7 @@ internal static class OptionFile
         {
             throw new ArgumentException($"{option} names no file that exists");
         }
+
         try
         {
             return read(path);

@@ -23,7 +23,8 @@ internal sealed class RequestId : Interceptor
         {
             // The caller may use its request again for another write.
             request = ((IDeepCloneable<TRequest>)request).Clone();
-            field.SetValue((IMessage)request, id ??= $"{Guid.NewGuid():N}");
+            id ??= $"{Guid.NewGuid():N}";
+            field.SetValue((IMessage)request, id);
         }
         return continuation(request, context);
     }

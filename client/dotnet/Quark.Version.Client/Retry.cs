@@ -19,12 +19,8 @@ internal sealed class Retry(ILogger logger, string task)
         string kind = refusal is { IsTransient: true } ? "transient" : error.Message;
         if (kind != trouble)
         {
-            logger.LogWarning(
-                refusal is null ? error : null,
-                "The {Task} failed and keeps trying: {Error}",
-                task,
-                error.Message
-            );
+            Exception? unexpected = refusal is null ? error : null;
+            logger.LogWarning(unexpected, "The {Task} failed and keeps trying: {Error}", task, error.Message);
         }
         trouble = kind;
 
@@ -43,6 +39,7 @@ internal sealed class Retry(ILogger logger, string task)
         {
             logger.LogInformation("The {Task} works again", task);
         }
+
         trouble = null;
         pauseMs = FirstPauseMs;
     }

@@ -33,6 +33,7 @@ public static class RolloutSlots
         Span<byte> number = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(number, order);
         ulong hash = XxHash64.HashToUInt64(number);
+
         return (uint)(((2 * (hash & 511) + 1) * (ulong)slot + (hash >> 32)) % Slots);
     }
 }

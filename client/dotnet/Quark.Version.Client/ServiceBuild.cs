@@ -40,26 +40,30 @@ public sealed class ServiceBuild
     /// </summary>
     public static ulong KeyOf(SiloInfo silo)
     {
-        bool isNamed = silo.Service.Length > 0;
         IEnumerable<string> types = silo.ActorTypeVersions.Keys.OrderBy(Encoding.UTF8.GetBytes, ByteOrder);
-        IEnumerable<string> texts = isNamed
-            ?
-            [
-                silo.Service,
-                silo.BuildId,
-                .. types.SelectMany(type => new[] { type, silo.ActorTypeVersions[type].Version }),
-            ]
-            : types;
+        IEnumerable<string> texts = types;
+        if (silo.Service.Length > 0)
+        {
+            var typesWithVersions = types.SelectMany(type => new[] { type, silo.ActorTypeVersions[type].Version });
+            texts = [silo.Service, silo.BuildId, .. typesWithVersions];
+        }
+
         return texts.Aggregate(0ul, (key, text) =>
             XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(text), unchecked((long)key))
         );
     }
 
     /// <summary>Whether the service gives the slot to this build. Without a slot, any slot will do.</summary>
-    public bool Has(int? slot) =>
-        slot is null
-            ? Record.Slots > 0
-            : unchecked(RolloutSlots.Rank(Service.SlotOrder, slot.Value) - Record.FirstRank) < Record.Slots;
+    public bool Has(int? slot)
+    {
+        if (slot is null)
+        {
+            return Record.Slots > 0;
+        }
+
+        uint rank = RolloutSlots.Rank(Service.SlotOrder, slot.Value);
+        return unchecked(rank - Record.FirstRank) < Record.Slots;
+    }
 
     /// <summary>
     /// Whether both builds are of one service, and this one is better for the slot: it has the slot, or neither has and

@@ -55,19 +55,22 @@ public sealed class SiloLease : IAsyncDisposable
         this.client = client;
         this.silo = new SiloInfo(silo) { InstanceId = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)) };
         (this.silo.Service, this.silo.BuildId) = BuildName.WithVariables(silo.Service, silo.BuildId);
-        foreach (
-            AssemblyVersionInfo type in this.silo.ActorTypeVersions.Values.Where(type =>
-                type.Version.Length == 0 && this.silo.Service.Length > 0
-            )
-        )
+
+        bool hasService = this.silo.Service.Length > 0;
+        foreach (AssemblyVersionInfo type in this.silo.ActorTypeVersions.Values)
         {
-            type.Version = "0"; // Reports of calls name the version too.
+            if (hasService && type.Version.Length == 0)
+            {
+                type.Version = "0"; // Reports of calls name the version too.
+            }
         }
+
         status = silo.Status == SiloStatus.Unspecified ? SiloStatus.Active : silo.Status;
         labels = toldLabels = silo.Labels.ToImmutableDictionary();
         counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, type => new CallCounter(this, type));
+
         retry = new Retry(client.Logger, $"lease of silo {silo.SiloId}");
-        client.Questions.AddSilo(silo.SiloId);
+        client.Queries.AddSilo(silo.SiloId);
     }
 
     /// <summary>Says how busy the silo is, for each heartbeat. A drain ends when this reports no actors.</summary>
@@ -80,11 +83,14 @@ public sealed class SiloLease : IAsyncDisposable
     public TimeSpan HangTime
     {
         get;
-        init =>
-            field =
-                value > TimeSpan.Zero
-                    ? value
-                    : throw new ArgumentException($"HangTime is {value}; it must be above zero");
+        init
+        {
+            if (value <= TimeSpan.Zero)
+            {
+                throw new ArgumentException($"HangTime is {value}; it must be above zero");
+            }
+            field = value;
+        }
     } = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -93,11 +99,14 @@ public sealed class SiloLease : IAsyncDisposable
     public TimeSpan FastEnough
     {
         get;
-        init =>
-            field =
-                value >= TimeSpan.Zero
-                    ? value
-                    : throw new ArgumentException($"FastEnough is {value}; it must not be negative");
+        init
+        {
+            if (value < TimeSpan.Zero)
+            {
+                throw new ArgumentException($"FastEnough is {value}; it must not be negative");
+            }
+            field = value;
+        }
     }
 
     /// <summary>Whether a tracker accepted the last heartbeat.</summary>
@@ -109,8 +118,7 @@ public sealed class SiloLease : IAsyncDisposable
     /// <summary>
     /// Whether a tracker answers and is still telling callers of a drain, so that new actors may come.
     /// </summary>
-    public bool IsAnnouncingDrain =>
-        IsConfirmed && ((drainTime is not null && !wasDrainTold) || DrainPhase == DrainPhase.Announced);
+    public bool IsAnnouncingDrain => IsConfirmed && (HasUntoldDrain || DrainPhase == DrainPhase.Announced);
 
     /// <summary>Completes if another process takes the silo id. The lease is then over for good.</summary>
     public Task Superseded => superseded.Task;
@@ -119,6 +127,8 @@ public sealed class SiloLease : IAsyncDisposable
 
     /// <summary>Without an answer, the silo cannot know whether its service has an open rollout.</summary>
     internal bool WantsVotes => lastAnswer?.WantsVotes ?? silo.Service.Length > 0;
+
+    private bool HasUntoldDrain => drainTime is not null && !wasDrainTold;
 
     /// <summary>The counter of one of the silo's actor types.</summary>
     public CallCounter Calls(string actorType) => counters[actorType];
@@ -134,6 +144,7 @@ public sealed class SiloLease : IAsyncDisposable
         {
             throw new InvalidOperationException("The lease was started before");
         }
+
         TimeSpan pause;
         try
         {
@@ -155,6 +166,7 @@ public sealed class SiloLease : IAsyncDisposable
         {
             throw new ArgumentException($"The status cannot go from {status} to {next}", nameof(next));
         }
+
         status = next;
         RenewNow();
     }
@@ -197,14 +209,17 @@ public sealed class SiloLease : IAsyncDisposable
         {
             return;
         }
+
         await stop.CancelAsync().ConfigureAwait(false);
         await (renewing ?? Task.CompletedTask).ConfigureAwait(false);
+
         lastAnswer = null;
-        client.Questions.RemoveSilo(silo.SiloId);
+        client.Queries.RemoveSilo(silo.SiloId);
         if (held is null || Superseded.IsCompleted)
         {
             return;
         }
+
         try
         {
             var request = new UnregisterSiloRequest
@@ -230,13 +245,10 @@ public sealed class SiloLease : IAsyncDisposable
         CallCount[] reports;
         lock (Methods)
         {
-            reports =
-            [
-                .. counters
-                    .Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version))
-                    .OfType<CallCount>(),
-            ];
+            var ofTypes = counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version));
+            reports = [.. ofTypes.OfType<CallCount>()];
         }
+
         if (lastAnswer is { ReadsFirstTimes: false })
         {
             MethodVotes.AddFirstAnswersAsMethods(reports);
@@ -266,6 +278,7 @@ public sealed class SiloLease : IAsyncDisposable
                     "Another process has taken the silo id {Silo}. Give each silo an id of its own",
                     silo.SiloId
                 );
+
                 lastAnswer = null;
                 superseded.SetResult();
                 return;
@@ -273,7 +286,10 @@ public sealed class SiloLease : IAsyncDisposable
             catch (Exception error)
             {
                 lastAnswer = null;
-                record = error is TrackerException { Code: StatusCode.NotFound } ? null : record;
+                if (error is TrackerException { Code: StatusCode.NotFound })
+                {
+                    record = null;
+                }
                 pause = retry.Failed(error);
             }
         }
@@ -288,11 +304,14 @@ public sealed class SiloLease : IAsyncDisposable
         {
             record = await RegisterAsync(silo, cancel).ConfigureAwait(false);
         }
-        if (Volatile.Read(ref labels) is var wanted && wanted != toldLabels)
+
+        ImmutableDictionary<string, string> wanted = Volatile.Read(ref labels);
+        if (wanted != toldLabels)
         {
             await RelabelAsync(wanted, cancel).ConfigureAwait(false);
             toldLabels = wanted;
         }
+
         if (drainTime is { } time && record.Scheduling != Scheduling.Draining)
         {
             var request = new DrainSiloRequest
@@ -337,6 +356,7 @@ public sealed class SiloLease : IAsyncDisposable
         SiloInfo relabelled = silo.Clone();
         relabelled.Labels.Clear();
         relabelled.Labels.Add(wanted);
+
         try
         {
             record = await RegisterAsync(relabelled, cancel).ConfigureAwait(false);
@@ -365,6 +385,7 @@ public sealed class SiloLease : IAsyncDisposable
         var answer = await client
             .CallAsync((tracker, call) => tracker.RegisterSiloAsync(request, call), cancel)
             .ConfigureAwait(false);
+
         held = new HeldIncarnation { Incarnation = answer.Silo.Incarnation, StoreId = answer.Position.StoreId };
         claim = answer.Claim ?? claim;
         if (record?.Status != answer.Silo.Status)
@@ -388,6 +409,7 @@ public sealed class SiloLease : IAsyncDisposable
             reportedCalls = TakeReport();
             reportNumber++;
         }
+
         Activity? activity = Activity?.Invoke();
         var request = new HeartbeatRequest
         {

@@ -11,8 +11,8 @@ using static Quark.Version.V1.VersionTracker;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Calls one of several trackers. If that one is cut from its store, is silent, or is no tracker, the client looks the
-/// names up again. It then connects anew, to another address if there is one.
+/// Calls one of several trackers. If that one is cut from its store, is silent, or is not a tracker, the client looks
+/// the names up again. It then connects anew, to another address if there is one.
 /// </summary>
 /// <remarks>All threads may share a client.</remarks>
 public sealed class TrackerClient : IDisposable
@@ -28,11 +28,12 @@ public sealed class TrackerClient : IDisposable
     internal TrackerClient(TrackerOptions options, ILogger? logger, Func<string, IPAddress[]> resolve)
     {
         options.Validate();
+
         Cluster = options.Cluster;
         settings = options;
         Logger = logger ?? NullLogger.Instance;
         token = new BearerToken(options);
-        Questions = new Questions(Cluster);
+        Queries = new Queries(Cluster);
         Trackers = new Trackers(options, Logger, resolve);
     }
 
@@ -43,7 +44,7 @@ public sealed class TrackerClient : IDisposable
 
     internal Trackers Trackers { get; }
 
-    internal Questions Questions { get; }
+    internal Queries Queries { get; }
 
     internal TimeSpan CallTimeout => settings.CallTimeout;
 
@@ -77,14 +78,13 @@ public sealed class TrackerClient : IDisposable
         pick.Pick = true;
         pick.Cluster = request.Cluster.Length > 0 ? request.Cluster : Cluster;
 
-        FindCompatibleSilosResponse answer = await CallAsync(
-                (tracker, call) => tracker.FindCompatibleSilosAsync(pick, call),
-                cancel
-            )
+        var answer = await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel)
             .ConfigureAwait(false);
-        return answer.HasPickedSlot
-            ? answer
-            : throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
+        if (!answer.HasPickedSlot)
+        {
+            throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
+        }
+        return answer;
     }
 
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>
@@ -103,21 +103,19 @@ public sealed class TrackerClient : IDisposable
     {
         var requestId = new RequestId();
         long beganAt = Stopwatch.GetTimestamp();
+
         while (true)
         {
             await Trackers.PrepareAsync(cancel).ConfigureAwait(false);
             Task? lookUp = Trackers.NextFirstLookUp();
             TimeSpan share = CallTimeout / Trackers.RoundLength;
             TimeSpan patience = share < longestSilence ? share : longestSilence;
+
             try
             {
                 return await new CallRound<T>(this, SendAsync, patience).RunAsync(cancel).ConfigureAwait(false);
             }
-            catch (TrackerException error)
-                when (error.IsTransient
-                    && lookUp is not null
-                    && Stopwatch.GetElapsedTime(beganAt) + patience < Trackers.LookUpPatience
-                )
+            catch (TrackerException error) when (error.IsTransient && lookUp is not null && MayWait(beganAt, patience))
             {
                 // The round could not ask the trackers of a name whose look-up is slow.
                 await lookUp.WaitAsync(patience, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -127,25 +125,19 @@ public sealed class TrackerClient : IDisposable
         async Task<T> SendAsync(Connection connection, TimeSpan timeout, CancellationToken over)
         {
             T answer = default!;
-            await UseAsync(
-                    connection,
-                    async options =>
-                    {
-                        using AsyncUnaryCall<T> call = method(
-                            new(connection.Channel.Intercept(requestId, Questions)),
-                            options.WithDeadline(DateTime.UtcNow + timeout)
-                        );
-                        answer = await call.ConfigureAwait(false);
-                    },
-                    over
-                )
-                .ConfigureAwait(false);
-
+            await UseAsync(connection, AskAsync, over).ConfigureAwait(false);
             if (showsCut(answer))
             {
                 Trackers.Leave(connection);
             }
             return answer;
+
+            async Task AskAsync(CallOptions options)
+            {
+                var tracker = new VersionTrackerClient(connection.Channel.Intercept(requestId, Queries));
+                using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + timeout));
+                answer = await call.ConfigureAwait(false);
+            }
         }
     }
 
@@ -172,6 +164,10 @@ public sealed class TrackerClient : IDisposable
 
     private static bool IsAged<T>(T answer) =>
         answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true;
+
+    /// <summary>Whether a call may wait this much longer for the first look-up of a name.</summary>
+    private bool MayWait(long beganAt, TimeSpan time) =>
+        Stopwatch.GetElapsedTime(beganAt) + time < Trackers.LookUpPatience;
 
     /// <summary>
     /// Runs a call, and releases its connection.

@@ -84,10 +84,8 @@ internal sealed class TrackerEndpoint
     private void ReplaceAddresses(IPAddress[] found)
     {
         TrackerAddress[] before = Addresses;
-        Addresses =
-        [
-            .. found.Distinct().Select(ip => Array.Find(before, known => known.Ip.Equals(ip)) ?? new(Url, ip)),
-        ];
+        TrackerAddress KeepOrMake(IPAddress ip) => Array.Find(before, known => known.Ip.Equals(ip)) ?? new(Url, ip);
+        Addresses = [.. found.Distinct().Select(KeepOrMake)];
 
         foreach (TrackerAddress gone in before.Except(Addresses))
         {

@@ -13,26 +13,16 @@ public sealed class TrackerException : Exception
     {
         Google.Rpc.Status? details = error.GetRpcStatus();
         ErrorInfo info = details?.GetDetail<ErrorInfo>() ?? new();
+
         Endpoint = endpoint;
         Code = error.StatusCode;
         Reason = info.Reason;
         Metadata = info.Metadata;
         Field = details?.GetDetail<BadRequest>()?.FieldViolations.FirstOrDefault()?.Field;
         RetryAfter = details?.GetDetail<RetryInfo>()?.RetryDelay?.ToTimeSpan();
-        bool isLate = Code is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
-        string text = isLate
-            ? "no answer came in time"
-            : error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
-        // If the server answers in HTTP/1.1, .NET reports one of these. Which one depends on timing.
-        if (
-            text.Contains("HTTP/2 handshake", StringComparison.Ordinal)
-            || text.Contains("HTTP/2 server sent invalid data", StringComparison.Ordinal)
-        )
-        {
-            text += " Is this the gRPC port of qvtd (7070), and not its HTTP port?";
-        }
-        Message =
-            $"{(Reason.Length > 0 ? Reason : Code)} {text} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
+
+        string kind = Reason.Length > 0 ? Reason : Code.ToString();
+        Message = $"{kind} {Describe(error)} (tracker {endpoint.GetLeftPart(UriPartial.Authority)})";
     }
 
     /// <summary>The reason or the code, what happened, and which tracker was asked.</summary>
@@ -58,7 +48,7 @@ public sealed class TrackerException : Exception
 
     /// <summary>Whether the same call may succeed later, or at another tracker.</summary>
     /// <remarks>
-    /// It is also true if a program that is no tracker has answered, such as a proxy that has no tracker behind it.
+    /// It is also true if a program that is not a tracker has answered, such as a proxy that has no tracker behind it.
     /// </remarks>
     public bool IsTransient =>
         RetryAfter is not null
@@ -75,4 +65,24 @@ public sealed class TrackerException : Exception
     private bool IsFromOtherServer =>
         Reason.Length == 0
         && Code is StatusCode.Unimplemented or StatusCode.Unauthenticated or StatusCode.PermissionDenied;
+
+    private static string Describe(RpcException error)
+    {
+        if (error.StatusCode is StatusCode.DeadlineExceeded or StatusCode.Cancelled)
+        {
+            return "no answer came in time";
+        }
+
+        string text = error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+
+        // If the server answers in HTTP/1.1, .NET reports one of these. Which one depends on timing.
+        bool speaksHttp1 =
+            text.Contains("HTTP/2 handshake", StringComparison.Ordinal)
+            || text.Contains("HTTP/2 server sent invalid data", StringComparison.Ordinal);
+        if (speaksHttp1)
+        {
+            text += " Is this the gRPC port of qvtd (7070), and not its HTTP port?";
+        }
+        return text;
+    }
 }

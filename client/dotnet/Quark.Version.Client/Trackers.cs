@@ -9,7 +9,7 @@ namespace Quark.Version.Client;
 /// <summary>Chooses the connection that the calls, leases and watches of a client share.</summary>
 /// <remarks>
 /// A user waits for <see cref="PrepareAsync"/>, takes the current connection, and releases it after its call.
-/// If the tracker is cut from its store, is silent, or is no tracker, the user calls <see cref="Leave"/>.
+/// If the tracker is cut from its store, is silent, or is not a tracker, the user calls <see cref="Leave"/>.
 /// The next user then looks the names up again, and gets the address that was left longest ago.
 /// If a look-up is slow or fails, the addresses from before stay in use. All threads may call this class.
 /// </remarks>
@@ -159,19 +159,18 @@ internal sealed class Trackers : IDisposable
 
     private TrackerAddress ChooseAddress()
     {
+        // IPv4 comes first, because localhost has ::1, where few trackers listen.
         TrackerAddress? best = endpoints
             .SelectMany(endpoint => endpoint.Addresses)
             .OrderBy(address => address.LeftAt)
-            .ThenBy(address => address.Ip.AddressFamily != AddressFamily.InterNetwork) // localhost has ::1, where few trackers listen
+            .ThenBy(address => address.Ip.AddressFamily != AddressFamily.InterNetwork)
             .ThenBy(_ => Random.Shared.Next()) // so that silos with the same options spread over the trackers
             .FirstOrDefault();
         if (best is null)
         {
             string why = endpoints[0].Failure ?? "no name server has answered yet";
-            throw new TrackerException(
-                endpoints[0].Url,
-                new RpcException(new Status(StatusCode.Unavailable, $"cannot look up the name: {why}"))
-            );
+            var status = new Status(StatusCode.Unavailable, $"cannot look up the name: {why}");
+            throw new TrackerException(endpoints[0].Url, new RpcException(status));
         }
         return best;
     }
@@ -188,7 +187,8 @@ internal sealed class Trackers : IDisposable
     {
         try
         {
-            if (Channels.Certificates(options) is var renewed && renewed != certificates)
+            string renewed = Channels.Certificates(options);
+            if (renewed != certificates)
             {
                 tls = Channels.ReadTls(options);
                 certificates = renewed;

@@ -9,7 +9,7 @@ internal enum MoveOutcome
     /// <summary>The grain ended here. Its next call activates it from storage.</summary>
     Deactivated,
 
-    /// <summary>The grain was still here when its time was over. Orleans goes on deactivating it.</summary>
+    /// <summary>The grain was still here when its move timed out. Orleans goes on deactivating it.</summary>
     Stuck,
 }
 
@@ -105,7 +105,25 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     )
     {
         var begun = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Volatile.Write(ref whenIdle, () =>
+        Volatile.Write(ref whenIdle, Decide);
+        context.Scheduler.QueueAction(LeaveIfIdle);
+
+        Task idleOrGone = Task.WhenAny(begun.Task, context.Deactivated);
+        await idleOrGone.WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Leave();
+        if (!await begun.Task)
+        {
+            return null;
+        }
+
+        await context.Deactivated.WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!context.Deactivated.IsCompleted)
+        {
+            return MoveOutcome.Stuck;
+        }
+        return wasSent ? MoveOutcome.Moved : MoveOutcome.Deactivated;
+
+        void Decide()
         {
             bool leaves = mayLeave(this);
             if (leaves)
@@ -113,20 +131,7 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
                 BeginToLeave(destination);
             }
             begun.SetResult(leaves);
-        });
-        context.Scheduler.QueueAction(LeaveIfIdle);
-        await ((Task)Task.WhenAny(begun.Task, context.Deactivated))
-            .WaitAsync(timeout, cancel)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Leave();
-        if (!await begun.Task)
-        {
-            return null;
         }
-        await context.Deactivated.WaitAsync(timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !context.Deactivated.IsCompleted ? MoveOutcome.Stuck
-            : wasSent ? MoveOutcome.Moved
-            : MoveOutcome.Deactivated;
     }
 
     /// <summary>Begins a move that waits. Call it on the grain's scheduler, so that no call begins meanwhile.</summary>

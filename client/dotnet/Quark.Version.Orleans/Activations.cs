@@ -53,6 +53,7 @@ internal sealed class Activations : IActivationWorkingSetObserver
         {
             return;
         }
+
         inTransit.TryRemove(grain, out _);
         grain.WasActivated = true;
         NoteChange(grain);
@@ -68,6 +69,7 @@ internal sealed class Activations : IActivationWorkingSetObserver
         {
             return;
         }
+
         grain.IsLeaving = true;
         if (grain.WasAskedToLeave)
         {
@@ -81,7 +83,9 @@ internal sealed class Activations : IActivationWorkingSetObserver
         {
             return;
         }
+
         inTransit.TryRemove(grain, out _);
+
         // No call filter sees the calls of a grain that cannot start, but it speaks against the version just as much.
         if (!grain.WasActivated)
         {

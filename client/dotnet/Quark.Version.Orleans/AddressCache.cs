@@ -37,14 +37,12 @@ internal sealed class AddressCache(
     {
         if (workers.ChooseByShare(key) is { } chosen)
         {
-            (result, version) = (new GrainAddress { GrainId = key, SiloAddress = chosen }, 0);
+            result = new GrainAddress { GrainId = key, SiloAddress = chosen };
+            version = 0;
             return true;
         }
-        if (
-            inner.LookUp(key, out result, out version)
-            && result.SiloAddress is { } silo
-            && (choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(key.Type, silo))
-        )
+
+        if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && MustAvoid(key.Type, silo))
         {
             inner.Remove(result);
             result = null;
@@ -61,6 +59,9 @@ internal sealed class AddressCache(
     public void Clear() => inner.Clear();
 
     public ValueTask DisposeAsync() => (inner as IAsyncDisposable)?.DisposeAsync() ?? default;
+
+    private bool MustAvoid(GrainType type, SiloAddress silo) =>
+        choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(type, silo);
 
     private bool ShutsDown(SiloAddress silo) =>
         membership.Value.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member)

@@ -36,11 +36,14 @@ internal sealed class Arrivals(
             Subscribe(GrainLifecycleStage.SetupState + 1, states.EndArrival);
         }
 
-        void Subscribe(int stage, Action start) => context.ObservableLifecycle.Subscribe<Arrivals>(stage, _ =>
+        void Subscribe(int stage, Action start)
+        {
+            context.ObservableLifecycle.Subscribe<Arrivals>(stage, _ =>
             {
                 start();
                 return Task.CompletedTask;
             });
+        }
     }
 
     /// <summary>Null for stateless workers and for Orleans' own grains.</summary>
@@ -51,7 +54,8 @@ internal sealed class Arrivals(
             StoredStates? states = context.GetComponent<StoredStates>();
             if (states is null && Covers(context.GrainId.Type))
             {
-                context.SetComponent(states = new StoredStates(code.StatePrefix));
+                states = new StoredStates(code.StatePrefix);
+                context.SetComponent(states);
                 context.ObservableLifecycle.AddMigrationParticipant(states);
             }
             return states;
@@ -71,13 +75,19 @@ internal sealed class Arrivals(
             StrayedIn = StrayedIn(grainClass, context.GrainId),
             FoundSiloClosed = link.IsClosed,
         };
+
         context.ObservableLifecycle.AddMigrationParticipant(grain);
         activations.Add(context, grain);
     }
 
-    private ulong? StrayedIn(GrainClass grainClass, GrainId grain) =>
-        link.Snapshot?.ActorType(grainClass.ActorType) is { } type
-        && type.FindBest(grain.Key.ToString()!).All(offer => offer.Silo.SiloId != record.Id)
-            ? link.RolloutOf(grainClass)
-            : null;
+    private ulong? StrayedIn(GrainClass grainClass, GrainId grain)
+    {
+        if (link.Snapshot?.ActorType(grainClass.ActorType) is not { } type)
+        {
+            return null;
+        }
+
+        bool isOfferedHere = type.FindBest(grain.Key.ToString()!).Any(offer => offer.Silo.SiloId == record.Id);
+        return isOfferedHere ? null : link.RolloutOf(grainClass);
+    }
 }

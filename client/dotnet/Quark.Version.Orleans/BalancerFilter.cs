@@ -22,6 +22,7 @@ internal sealed class BalancerFilter(
         {
             return context.Invoke();
         }
+
         switch (context.MethodName)
         {
             case "MigrateRandomActivations" when context.Request.GetArgument(0) is SiloAddress other && !IsAlike(other):
@@ -30,12 +31,12 @@ internal sealed class BalancerFilter(
 
             // Only Orleans can make the answer to this call.
             // After an exception, the repartitioner turns to the next silo.
-            case "AcceptExchangeRequest"
-                when SystemTargetGrainId.TryParse(context.SourceId ?? default, out var sender)
-                    && !IsAlike(sender.GetSiloAddress()):
+            case "AcceptExchangeRequest" when IsFromUnlikeSilo(context):
                 throw new OrleansException(
-                    "These two silos exchange no grains now, because their builds or versions differ or one is cordoned, staged or draining"
+                    "These two silos exchange no grains now, "
+                        + "because their builds or versions differ or one is cordoned, staged or draining"
                 );
+
             default:
                 return context.Invoke();
         }
@@ -43,12 +44,26 @@ internal sealed class BalancerFilter(
 
     private static bool HasAllSlots(ServiceBuild? build) => build is null or { Record.Slots: RolloutSlots.Slots };
 
-    private bool IsAlike(SiloAddress other) =>
-        choice.IsOpen(local.SiloAddress)
-        && choice.IsOpen(other)
-        && (choice.BuildOn(other) == link.Build || (HasAllSlots(choice.BuildOn(other)) && HasAllSlots(link.Build)))
-        && classes.All.All(grainClass =>
-            link.VersionsOf(grainClass)?.Current is not { } current
-            || (versions.On(other, grainClass.ActorType) ?? current) == grainClass.Version
-        );
+    private bool IsFromUnlikeSilo(IIncomingGrainCallContext call) =>
+        SystemTargetGrainId.TryParse(call.SourceId ?? default, out var sender) && !IsAlike(sender.GetSiloAddress());
+
+    private bool IsAlike(SiloAddress other)
+    {
+        bool bothAreOpen = choice.IsOpen(local.SiloAddress) && choice.IsOpen(other);
+        return bothAreOpen && HasLikeBuild(other) && classes.All.All(grainClass => HasLikeVersion(other, grainClass));
+    }
+
+    private bool HasLikeBuild(SiloAddress other) =>
+        choice.BuildOn(other) == link.Build || (HasAllSlots(choice.BuildOn(other)) && HasAllSlots(link.Build));
+
+    private bool HasLikeVersion(SiloAddress other, GrainClass grainClass)
+    {
+        if (link.VersionsOf(grainClass)?.Current is not { } current)
+        {
+            return true;
+        }
+
+        ActorVersion theirs = versions.On(other, grainClass.ActorType) ?? current;
+        return theirs == grainClass.Version;
+    }
 }

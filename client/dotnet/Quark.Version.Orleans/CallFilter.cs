@@ -24,9 +24,12 @@ internal sealed class CallFilter(
     public Task Invoke(IIncomingGrainCallContext context)
     {
         Activation? grain = activations.Find(context.TargetContext);
-        return (grain?.Class ?? classes.Find(context.TargetId.Type)) is { } grainClass
-            ? CountAsync(context, grainClass, grain)
-            : context.Invoke();
+        GrainClass? grainClass = grain?.Class ?? classes.Find(context.TargetId.Type);
+        if (grainClass is null)
+        {
+            return context.Invoke();
+        }
+        return CountAsync(context, grainClass, grain);
     }
 
     /// <summary>Counts an exception that Orleans has kept from the grain's caller.</summary>
@@ -44,8 +47,12 @@ internal sealed class CallFilter(
         ulong rollout = link.RolloutOf(grainClass);
         bool isFirstAnswer = rollout != 0 && grain?.CameIn == rollout && !grain.HasAnswered(context.MethodName);
         bool isWork = CallOutcomes.IsWork(context);
-        RunningCall? timed =
-            isWork && !CallOutcomes.IsEnumeration(context) ? Begin(grainClass, grain, context.MethodName) : null;
+
+        RunningCall? timed = null;
+        if (isWork && !CallOutcomes.IsEnumeration(context))
+        {
+            timed = Begin(grainClass, grain, context.MethodName);
+        }
 
         bool? failed = false;
         outcomes.Begin(context);
@@ -64,18 +71,15 @@ internal sealed class CallFilter(
         {
             if (isWork && failed is not null)
             {
-                End(
-                    timed ?? Begin(grainClass, grain, CallOutcomes.EnumeratedMethod(context)),
-                    grain,
-                    rollout,
-                    isFirstAnswer,
-                    failed.Value
-                );
+                RunningCall call = timed ?? Begin(grainClass, grain, CallOutcomes.EnumeratedMethod(context));
+                End(call, grain, rollout, isFirstAnswer, failed.Value);
             }
+
             if (isFirstAnswer)
             {
                 grain!.NoteAnswer(context.MethodName);
             }
+
             outcomes.End(context);
             grainClass.NoteCall();
             grain?.EndCall();

@@ -24,15 +24,20 @@ internal sealed class Destinations(
     /// The types that may have grains which belong to another build or version, if one of these silos could take such
     /// grains.
     /// </summary>
-    public HashSet<string> TypesWithDestination(SiloAddress[] silos) =>
-        [
-            .. classes
-                .All.Where(grainClass => HasOtherBuild(grainClass) || HasOtherVersion(grainClass, silos))
-                .Select(grainClass => grainClass.ActorType),
-        ];
+    public HashSet<string> TypesWithDestination(SiloAddress[] silos)
+    {
+        bool HasDestination(GrainClass grainClass) => HasOtherBuild(grainClass) || HasOtherVersion(grainClass, silos);
+        return [.. classes.All.Where(HasDestination).Select(grainClass => grainClass.ActorType)];
+    }
 
-    public bool IsMisplaced(Activation grain) =>
-        link.IsDraining || (!grain.Class.IsImmovable && (CameWhileClosed(grain) || BelongsElsewhere(grain)));
+    public bool IsMisplaced(Activation grain)
+    {
+        if (link.IsDraining)
+        {
+            return true;
+        }
+        return !grain.Class.IsImmovable && (CameWhileClosed(grain) || BelongsElsewhere(grain));
+    }
 
     /// <summary>The grain's slot belongs to another build or version.</summary>
     public bool BelongsElsewhere(Activation grain) => BelongsToOtherVersion(grain) || BelongsToOtherBuild(grain);
@@ -56,6 +61,7 @@ internal sealed class Destinations(
         {
             return "they are [Immovable]";
         }
+
         return options.Value.RolloutMovesOf(grain.Class.ActorType) switch
         {
             RolloutMoves.None => "their option RolloutMoves is None",
@@ -73,9 +79,9 @@ internal sealed class Destinations(
     public async Task<SiloAddress?> ChooseAsync(Activation grain)
     {
         var target = new PlacementTarget(grain.Id, [], default, 0);
-        SiloAddress[] others = Array.FindAll(placement.GetCompatibleSilos(target), silo =>
-            !silo.Equals(placement.LocalSilo)
-        );
+        SiloAddress[] compatible = placement.GetCompatibleSilos(target);
+        SiloAddress[] others = Array.FindAll(compatible, silo => !silo.Equals(placement.LocalSilo));
+
         bool mustLeave = link.IsDraining || CameWhileClosed(grain);
         bool changesBuild = !mustLeave && BelongsToOtherBuild(grain);
         if (changesBuild)
@@ -83,22 +89,23 @@ internal sealed class Destinations(
             // Another service may offer the type too, but this service's rollout must not send it grains.
             others = Array.FindAll(others, silo => IsBetterFor(grain, choice.BuildOn(silo)));
         }
+
         Allowed allowed = choice.Narrow(grain.Id, KeepServingCallers(grain, others));
         if (allowed.Silos.Length == 0 && link.IsDraining)
         {
             allowed = choice.Narrow(grain.Id, others);
         }
-        if (allowed.Silos.Length == 0 || !(allowed.HaveItsVersion || changesBuild || mustLeave))
+
+        bool isWorthMoving = allowed.HaveItsVersion || changesBuild || mustLeave;
+        if (allowed.Silos.Length == 0 || !isWorthMoving)
         {
             return null;
         }
+
         PlacementStrategy strategy = strategies.GetPlacementStrategy(grain.Id.Type);
         var director = services.GetRequiredKeyedService<IPlacementDirector>(strategy.GetType());
-        SiloAddress chosen = await director.OnAddActivation(
-            strategy,
-            target,
-            new NarrowedContext(placement, (_, _) => allowed.Silos)
-        );
+        var narrowed = new NarrowedContext(placement, (_, _) => allowed.Silos);
+        SiloAddress chosen = await director.OnAddActivation(strategy, target, narrowed);
         return allowed.Silos.Contains(chosen) ? chosen : null;
     }
 
@@ -106,26 +113,45 @@ internal sealed class Destinations(
         link.Build is { Record.Slots: < RolloutSlots.Slots } own
         && ViewOf(grainClass)!.Builds.Any(build => build != own && build.Service.Name == own.Service.Name);
 
-    private bool HasOtherVersion(GrainClass grainClass, SiloAddress[] silos) =>
-        link.VersionsOf(grainClass) is { Current: not null } type
-        && new[] { type.Current, type.Target ?? type.Overflow }
-            .Where(version => version is not null && version != grainClass.Version)
-            .Any(version =>
-                silos.Any(silo =>
-                    (versions.On(silo, grainClass.ActorType) ?? type.Current) == version && choice.IsOpen(silo)
-                )
-            );
+    private bool HasOtherVersion(GrainClass grainClass, SiloAddress[] silos)
+    {
+        if (link.VersionsOf(grainClass) is not { Current: { } current } type)
+        {
+            return false;
+        }
+
+        ActorVersion?[] wanted = [current, type.Target ?? type.Overflow];
+        return wanted.Any(version => version is not null && version != grainClass.Version && HasOpenSilo(version));
+
+        bool HasOpenSilo(ActorVersion version) => silos.Any(silo => VersionOn(silo) == version && choice.IsOpen(silo));
+
+        ActorVersion VersionOn(SiloAddress silo) => versions.On(silo, grainClass.ActorType) ?? current;
+    }
 
     private bool BelongsToOtherBuild(Activation grain) =>
         ViewOf(grain.Class)?.Builds.Any(build => IsBetterFor(grain, build)) == true;
 
-    private bool BelongsToOtherVersion(Activation grain) =>
-        link.VersionsOf(grain.Class) is { } type
-        && (SiloChoice.VersionOf(type, grain.Id.Key.ToString()!) ?? grain.Class.Version) != grain.Class.Version;
+    private bool BelongsToOtherVersion(Activation grain)
+    {
+        if (link.VersionsOf(grain.Class) is not { } type)
+        {
+            return false;
+        }
 
-    private bool IsBetterFor(Activation grain, ServiceBuild? build) =>
-        link.Build is { } own
-        && build?.IsBetterThan(own, RolloutSlots.Slot(grain.Class.ActorType, grain.Id.Key.ToString()!)) == true;
+        ActorVersion? wanted = SiloChoice.VersionOf(type, grain.Id.Key.ToString()!);
+        return wanted is not null && wanted != grain.Class.Version;
+    }
+
+    private bool IsBetterFor(Activation grain, ServiceBuild? build)
+    {
+        if (link.Build is not { } own || build is null)
+        {
+            return false;
+        }
+
+        int slot = RolloutSlots.Slot(grain.Class.ActorType, grain.Id.Key.ToString()!);
+        return build.IsBetterThan(own, slot);
+    }
 
     private bool CameWhileClosed(Activation grain) => grain.FoundSiloClosed && link.IsClosed;
 
@@ -141,10 +167,8 @@ internal sealed class Destinations(
         {
             foreach (var (type, version) in grain.Class.Interfaces)
             {
-                silos =
-                [
-                    .. silos.Intersect(placement.GetCompatibleSilos(new PlacementTarget(grain.Id, [], type, version))),
-                ];
+                var target = new PlacementTarget(grain.Id, [], type, version);
+                silos = [.. silos.Intersect(placement.GetCompatibleSilos(target))];
             }
         }
         return silos;

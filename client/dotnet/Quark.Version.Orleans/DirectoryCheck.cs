@@ -44,10 +44,12 @@ internal sealed class DirectoryCheck(
         if (services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY) is null)
         {
             logger.LogWarning(
-                "When a silo stops, Orleans' default grain directory also deactivates grains on other silos. Another directory, such as "
-                    + "UseRedisGrainDirectoryAsDefault, keeps their memory. To change the directory, stop all silos first, or grains run twice"
+                "When a silo stops, Orleans' default grain directory also deactivates grains on other silos. "
+                    + "Another directory, such as UseRedisGrainDirectoryAsDefault, keeps their memory. "
+                    + "To change the directory, stop all silos first, or grains run twice"
             );
         }
+
         Task.Run(WatchAsync, CancellationToken.None).Ignore();
         return Task.CompletedTask;
     }
@@ -59,15 +61,13 @@ internal sealed class DirectoryCheck(
         {
             foreach (var (silo, manifest) in manifests.Current.Silos)
             {
-                if (
-                    !silo.Equals(local.SiloAddress)
-                    && IsActive(silo)
-                    && triesLeft.GetValueOrDefault(silo, Tries) is > 0 and int left
-                )
+                int left = triesLeft.GetValueOrDefault(silo, Tries);
+                if (!silo.Equals(local.SiloAddress) && IsActive(silo) && left > 0)
                 {
                     await CheckAsync(silo, manifest, left);
                 }
             }
+
             triesLeft.Keys.Where(silo => !IsActive(silo)).ToList().ForEach(gone => triesLeft.Remove(gone));
             differing.RemoveWhere(silo => !IsActive(silo));
             notes.OtherDirectory = differing.FirstOrDefault();
@@ -89,8 +89,9 @@ internal sealed class DirectoryCheck(
             {
                 differing.Add(silo);
                 logger.LogWarning(
-                    "The silo {Silo} uses another grain directory than this one, so grains can run twice and their writes can fail. "
-                        + "Stop the new silos. To change the directory, stop all silos before you start the first new one",
+                    "The silo {Silo} uses another grain directory than this one, "
+                        + "so grains can run twice and their writes can fail. Stop the new silos. "
+                        + "To change the directory, stop all silos before you start the first new one",
                     silo
                 );
             }
@@ -114,21 +115,16 @@ internal sealed class DirectoryCheck(
         var types =
             from grainClass in classes.All
             let type = GrainType.Create(grainClass.ActorType)
-            where
-                !grainClass.Type.IsGenericType
-                && manifest.Grains.ContainsKey(type)
-                && strategies.GetPlacementStrategy(type).IsUsingGrainDirectory
-            select (
-                Type: type,
-                Here: DirectoryName(manifests.LocalGrainManifest.Grains[type]),
-                There: DirectoryName(manifest.Grains[type])
-            );
+            where !grainClass.Type.IsGenericType && manifest.Grains.ContainsKey(type)
+            where strategies.GetPlacementStrategy(type).IsUsingGrainDirectory
+            let here = DirectoryName(manifests.LocalGrainManifest.Grains[type])
+            let there = DirectoryName(manifest.Grains[type])
+            select (Type: type, Here: here, There: there);
+
         foreach (var (type, here, _) in types.DistinctBy(each => (each.Here, each.There)))
         {
-            if (
-                services.GetKeyedService<IGrainDirectory>(here) is { } directory
-                && !await FindsEntryAsync(silo, directory, type)
-            )
+            var directory = services.GetKeyedService<IGrainDirectory>(here);
+            if (directory is not null && !await FindsEntryAsync(silo, directory, type))
             {
                 return false;
             }
@@ -145,16 +141,15 @@ internal sealed class DirectoryCheck(
             SiloAddress = local.SiloAddress,
             MembershipVersion = membership.CurrentSnapshot.Version,
         };
+
         await directory.Register(entry);
         try
         {
             // The management grain is a stateless worker.
             // With a new key, Orleans has no address for it, and asks the placement director.
             RequestContext.Set(NarrowedDirectors.DestinationKey, silo);
-            return await grains
-                .GetGrain<IManagementGrain>(Random.Shared.NextInt64())
-                .GetActivationAddress(grains.GetGrain(entry.GrainId))
-                is not null;
+            var management = grains.GetGrain<IManagementGrain>(Random.Shared.NextInt64());
+            return await management.GetActivationAddress(grains.GetGrain(entry.GrainId)) is not null;
         }
         finally
         {

@@ -34,10 +34,8 @@ internal sealed class FailedSaves(Activations activations, IGrainContextAccessor
     // The listener hears all silos of the process, but only this silo's grains are in its list.
     private void CountIfFailed(Activity span)
     {
-        if (
-            span is { OperationName: SpanName, Status: ActivityStatusCode.Error }
-            && current.GrainContext is { } context
-        )
+        bool isFailedSave = span is { OperationName: SpanName, Status: ActivityStatusCode.Error };
+        if (isFailedSave && current.GrainContext is { } context)
         {
             activations.Find(context)?.Counter.CountFailure();
         }

@@ -14,6 +14,7 @@ internal sealed class FailedStarts(IServiceProvider services, GrainClasses class
     private readonly Lazy<PlacementStrategyResolver> strategies = new(
         services.GetRequiredService<PlacementStrategyResolver>
     );
+
     private readonly ConcurrentDictionary<object, bool> startedWorkers = new(ReferenceEqualityComparer.Instance);
 
     public void OnAdded(IActivationWorkingSetMember member)
@@ -26,12 +27,13 @@ internal sealed class FailedStarts(IServiceProvider services, GrainClasses class
 
     public void OnDeactivated(IActivationWorkingSetMember member)
     {
-        if (
-            member is IGrainContext grain
-            && !startedWorkers.TryRemove(grain, out _)
-            && (grain.GrainInstance is null || IsWorker(grain))
-            && classes.Find(grain.GrainId.Type) is { } grainClass
-        )
+        if (member is not IGrainContext grain || startedWorkers.TryRemove(grain, out _))
+        {
+            return;
+        }
+
+        bool neverStarted = grain.GrainInstance is null || IsWorker(grain);
+        if (neverStarted && classes.Find(grain.GrainId.Type) is { } grainClass)
         {
             link.Lease.Calls(grainClass.ActorType).CountFailure();
         }

@@ -25,12 +25,7 @@ internal sealed record GrainClass(
     public bool HasPlacementFilter { get; } = Type.IsDefined(typeof(PlacementFilterAttribute), inherit: true);
 
     /// <summary>One of its methods returns an <see cref="IAsyncEnumerable{T}"/>.</summary>
-    public bool Enumerates { get; } =
-        MethodsOf(Type)
-            .Any(method =>
-                method.ReturnType.IsGenericType
-                && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>)
-            );
+    public bool Enumerates { get; } = MethodsOf(Type).Any(ReturnsEnumeration);
 
     public bool TakesObservers { get; } = MethodsOf(Type).Any(TakesObserver);
 
@@ -48,6 +43,9 @@ internal sealed record GrainClass(
     public void NoteCall() => Interlocked.Increment(ref calls);
 
     public ulong TakeCalls() => Interlocked.Exchange(ref calls, 0);
+
+    private static bool ReturnsEnumeration(MethodInfo method) =>
+        method.ReturnType.IsGenericType && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>);
 
     private static IEnumerable<MethodInfo> MethodsOf(Type grain) =>
         grain.GetInterfaces().SelectMany(each => each.GetMethods());
@@ -69,31 +67,36 @@ internal sealed class GrainClasses(IServiceProvider services)
     // Names do not tell: the assemblies of many applications begin with "Orleans." too.
     public static bool IsOfOrleans(Assembly assembly) => Product(assembly) == Product(typeof(Grain).Assembly);
 
-    private static GrainType WithoutArguments(GrainType type) =>
-        GenericGrainType.TryParse(type, out GenericGrainType generic)
-            ? generic.GetUnconstructedGrainType().GrainType
-            : type;
+    private static GrainType WithoutArguments(GrainType type)
+    {
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic))
+        {
+            return generic.GetUnconstructedGrainType().GrainType;
+        }
+        return type;
+    }
 
     private static FrozenDictionary<GrainType, GrainClass> Read(IServiceProvider services)
     {
         GrainManifest manifest = services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;
         var names = services.GetRequiredService<GrainTypeResolver>();
-        return services
-            .GetRequiredService<IOptions<GrainTypeOptions>>()
-            .Value.Classes.Where(type => !IsOfOrleans(type.Assembly))
+        IEnumerable<Type> types = services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes;
+
+        return types
+            .Where(type => !IsOfOrleans(type.Assembly))
             .Select(type => (Name: names.GetGrainType(type), Type: type))
             .Where(grain => manifest.Grains.ContainsKey(grain.Name))
-            .ToFrozenDictionary(
-                grain => grain.Name,
-                grain => new GrainClass(
-                    ActorType(grain.Name),
-                    ManifestVersions.Read(manifest.Grains[grain.Name])!,
-                    grain.Type,
-                    VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
-                    grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }
-                )
-            );
+            .ToFrozenDictionary(grain => grain.Name, grain => Describe(manifest, grain.Name, grain.Type));
     }
+
+    private static GrainClass Describe(GrainManifest manifest, GrainType name, Type type) =>
+        new(
+            ActorType(name),
+            ManifestVersions.Read(manifest.Grains[name])!,
+            type,
+            VersionedInterfaces(manifest, manifest.Grains[name]),
+            IsImmovable: type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }
+        );
 
     private static string? Product(Assembly assembly) =>
         assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;

@@ -15,12 +15,8 @@ internal static class GrainFields
     public static bool AreItsOnlyState(Type grain)
     {
         Type[] ownClasses = [.. OwnClasses(grain)];
-        ParameterInfo[] injected =
-        [
-            .. ownClasses
-                .SelectMany(type => type.GetConstructors(Declared))
-                .SelectMany(constructor => constructor.GetParameters()),
-        ];
+        IEnumerable<ConstructorInfo> constructors = ownClasses.SelectMany(type => type.GetConstructors(Declared));
+        ParameterInfo[] injected = [.. constructors.SelectMany(constructor => constructor.GetParameters())];
 
         // Orleans' other base classes have a state, such as Grain<T>.
         // Persistent and transactional states are injected as facets.
@@ -29,24 +25,23 @@ internal static class GrainFields
             (baseClass != typeof(Grain) && baseClass != typeof(object))
             || injected.Any(parameter => parameter.GetCustomAttributes().OfType<IFacetMetadata>().Any());
         bool fieldsTravel = grain.IsAssignableTo(typeof(IGrainMigrationParticipant));
+        if (hasStoredState || fieldsTravel)
+        {
+            return false;
+        }
 
-        return !hasStoredState
-            && !fieldsTravel
-            && ownClasses
-                .SelectMany(type => type.GetFields(Declared))
-                .Any(field => !IsInjected(field, injected) && MayChange(field));
+        IEnumerable<FieldInfo> fields = ownClasses.SelectMany(type => type.GetFields(Declared));
+        return fields.Any(field => !IsInjected(field, injected) && MayChange(field));
     }
 
     /// <summary>The grain's class, and those of its base classes that belong to the application.</summary>
     private static IEnumerable<Type> OwnClasses(Type grain)
     {
-        for (
-            Type type = grain;
-            type != typeof(object) && !GrainClasses.IsOfOrleans(type.Assembly);
-            type = type.BaseType!
-        )
+        Type type = grain;
+        while (type != typeof(object) && !GrainClasses.IsOfOrleans(type.Assembly))
         {
             yield return type;
+            type = type.BaseType!;
         }
     }
 
@@ -62,6 +57,8 @@ internal static class GrainFields
     {
         Type type = field.FieldType;
         bool isService = type.IsInterface && !type.IsAssignableTo(typeof(IEnumerable));
-        return !(field.IsInitOnly && (type.IsValueType || type == typeof(string) || isService));
+        bool isValue = type.IsValueType || type == typeof(string);
+        bool isConstant = field.IsInitOnly && (isValue || isService);
+        return !isConstant;
     }
 }

@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
-using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
-using Orleans.Runtime.GrainDirectory;
 
 namespace Quark.Version.Orleans;
 
@@ -13,11 +10,8 @@ internal sealed class GrainMover(
     MoveCandidates candidates,
     Destinations destinations,
     TrackerLink link,
+    MoveOutcomes outcomes,
     IOptions<QuarkVersionOptions> options,
-    IMeterFactory meters,
-    ILocalSiloDetails local,
-    IGrainDirectoryCache cache,
-    IOptions<GrainDirectoryOptions> directory,
     ILogger<GrainMover> logger
 )
 {
@@ -30,16 +24,8 @@ internal sealed class GrainMover(
     // A grain that was deactivated may come back with its next call. It then stays this long before the next try.
     private const long RestMs = 30_000;
 
-    private readonly Counter<long> moves = meters
-        .Create("Quark.Version.Orleans")
-        .CreateCounter<long>(
-            "qvt.grain.moves",
-            description: "Grains that were asked to leave this silo, by type and outcome"
-        );
-
     private readonly ConcurrentDictionary<GrainId, long> restsUntilMs = new();
     private readonly ConcurrentDictionary<Activation, bool> underWay = new();
-    private readonly ConcurrentQueue<MoveOutcome> unlogged = new();
     private long? drainsSinceMs;
     private long? knownSinceMs;
 
@@ -54,19 +40,39 @@ internal sealed class GrainMover(
                 isStopping = true;
                 restsUntilMs.Clear();
             }
-            drainsSinceMs = link.IsDraining ? drainsSinceMs ?? Environment.TickCount64 : null;
-            foreach (var rest in restsUntilMs.Where(rest => rest.Value <= Environment.TickCount64))
-            {
-                restsUntilMs.TryRemove(rest);
-            }
+
+            NoteDrain();
+            ForgetEndedRests();
+
             await MoveRoundAsync(cancel);
-            LogOutcomes();
+            outcomes.Log();
             if (isStopping && MayStop())
             {
                 return;
             }
+
             await Task.Delay(ShortestPause, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await activations.Alarm.SleepAsync(link.IsDraining ? TimeSpan.Zero : LongestPause, cancel);
+        }
+    }
+
+    private void NoteDrain()
+    {
+        if (link.IsDraining)
+        {
+            drainsSinceMs ??= Environment.TickCount64;
+        }
+        else
+        {
+            drainsSinceMs = null;
+        }
+    }
+
+    private void ForgetEndedRests()
+    {
+        foreach (var rest in restsUntilMs.Where(rest => rest.Value <= Environment.TickCount64))
+        {
+            restsUntilMs.TryRemove(rest);
         }
     }
 
@@ -76,68 +82,55 @@ internal sealed class GrainMover(
     /// </summary>
     private bool MayStop()
     {
-        knownSinceMs ??= link.Lease.IsAnnouncingDrain ? null : Environment.TickCount64;
+        if (knownSinceMs is null && !link.Lease.IsAnnouncingDrain)
+        {
+            knownSinceMs = Environment.TickCount64;
+        }
+
         return knownSinceMs is { } known
             && underWay.Keys.All(grain => grain.CameMs > known)
-            && unlogged.IsEmpty
+            && outcomes.AreAllLogged
             && activations.All.All(grain => grain.CameMs > known || restsUntilMs.ContainsKey(grain.Id));
     }
 
     private async Task MoveRoundAsync(CancellationToken cancel)
     {
-        Activation[] due =
-        [
-            .. candidates
-                .Take()
-                .Where(grain => IsDue(grain) && !underWay.ContainsKey(grain))
-                .OrderBy(grain => grain.LastCallMs),
-        ];
+        IEnumerable<Activation> due = candidates.Take().Where(grain => IsDue(grain) && !underWay.ContainsKey(grain));
+        Activation[] coldestFirst = [.. due.OrderBy(grain => grain.LastCallMs)];
+
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = options.Value.MovesAtOnce };
-        await Parallel.ForEachAsync(due, atOnce, async (grain, _) =>
+        await Parallel.ForEachAsync(coldestFirst, atOnce, async (grain, _) =>
         {
             // An enumeration may never end, so grains that wait for the end of their sessions must not hold up the
             // others.
             bool waitsForSessions = grain.Work.UsesSessions && !grain.IsIdle;
             Task move = MoveAndCountAsync(grain, cancel);
-            await (waitsForSessions ? Task.CompletedTask : move);
+            if (!waitsForSessions)
+            {
+                await move;
+            }
         });
     }
 
     private async Task MoveAndCountAsync(Activation grain, CancellationToken cancel)
     {
         underWay[grain] = true;
+
         // A drain may be cancelled, or a rollout rolled back, in the middle of a round.
-        MoveOutcome? outcome =
-            !cancel.IsCancellationRequested && MayMove(grain) ? await MoveAsync(grain, cancel) : null;
+        MoveOutcome? outcome = null;
+        if (!cancel.IsCancellationRequested && MayMove(grain))
+        {
+            outcome = await MoveAsync(grain, cancel);
+        }
         if (outcome is { } ended)
         {
-            unlogged.Enqueue(ended);
-            moves.Add(1, new("type", grain.Class.ActorType), new("outcome", ended.ToString().ToLowerInvariant()));
+            outcomes.Count(grain, ended);
         }
+
         underWay.TryRemove(grain, out _);
         if (outcome is null)
         {
             candidates.PutOff(grain, isBusy: !grain.IsIdle);
-        }
-    }
-
-    private void LogOutcomes()
-    {
-        List<MoveOutcome> outcomes = [];
-        while (unlogged.TryDequeue(out MoveOutcome outcome))
-        {
-            outcomes.Add(outcome);
-        }
-        if (outcomes.Count > 0)
-        {
-            int Count(MoveOutcome outcome) => outcomes.Count(each => each == outcome);
-            logger.Log(
-                Count(MoveOutcome.Moved) == outcomes.Count ? LogLevel.Information : LogLevel.Warning,
-                "Grains left this silo: {Moved} moved, {Deactivated} deactivated, {Stuck} stuck",
-                Count(MoveOutcome.Moved),
-                Count(MoveOutcome.Deactivated),
-                Count(MoveOutcome.Stuck)
-            );
         }
     }
 
@@ -151,8 +144,16 @@ internal sealed class GrainMover(
     private bool MayMove(Activation grain) =>
         IsDue(grain) && (link.IsDraining || link.Watch.IsLive) && !restsUntilMs.ContainsKey(grain.Id);
 
-    private bool MayLeaveNow(Activation grain) =>
-        MayMove(grain) && !MayHang(grain) && (grain.IsIdle || !grain.Work.UsesSessions || destinations.IsUrgent(grain));
+    private bool MayLeaveNow(Activation grain)
+    {
+        if (!MayMove(grain) || MayHang(grain))
+        {
+            return false;
+        }
+
+        bool mayBeInSession = !grain.IsIdle && grain.Work.UsesSessions;
+        return !mayBeInSession || destinations.IsUrgent(grain);
+    }
 
     // HungCalls ends such a grain later.
     // A migration that began now could time out before that, and leave the grain's address here.
@@ -177,15 +178,18 @@ internal sealed class GrainMover(
                 Rest(grain);
             }
         }
+
         if (destination is null && !MustEndHere(grain))
         {
             return null;
         }
+
         MoveOutcome? outcome = await grain.LeaveAsync(destination, MayLeaveNow, options.Value.MoveTimeout, cancel);
-        if (outcome == MoveOutcome.Moved && !WasAccepted(grain))
+        if (outcome == MoveOutcome.Moved && !outcomes.WasAccepted(grain))
         {
             outcome = MoveOutcome.Deactivated;
         }
+
         if (outcome is MoveOutcome.Deactivated or MoveOutcome.Stuck)
         {
             Rest(grain);
@@ -200,13 +204,6 @@ internal sealed class GrainMover(
         }
         return outcome;
     }
-
-    /// <summary>
-    /// Orleans does not say how a migration ended, but it caches the new address only if the other silo took the grain.
-    /// </summary>
-    private bool WasAccepted(Activation grain) =>
-        directory.Value is { CachingStrategy: GrainDirectoryOptions.CachingStrategyType.None } or { CacheSize: <= 0 }
-        || (cache.LookUp(grain.Id, out GrainAddress? address, out _) && !local.SiloAddress.Equals(address.SiloAddress));
 
     private void Rest(Activation grain) => restsUntilMs[grain.Id] = Environment.TickCount64 + RestMs;
 

@@ -75,12 +75,14 @@ internal sealed class HungCalls(
         {
             return;
         }
+
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task stopping = services.GetRequiredService<Silo>().StopAsync(patience.Token);
         while (!stopping.IsCompleted && !OnlyHungGrainsAreLeft())
         {
             await Task.WhenAny(stopping, Task.Delay(Pause, CancellationToken.None));
         }
+
         await Task.WhenAny(stopping, Task.Delay(options.Value.StopGrace, CancellationToken.None));
         if (OnlyHungGrainsAreLeft())
         {
@@ -93,10 +95,8 @@ internal sealed class HungCalls(
 
     private bool OnlyHungGrainsAreLeft()
     {
-        HashSet<GrainId> hung =
-        [
-            .. givenUpMs.Keys.Where(grain => !grain.Deactivated.IsCompleted).Select(grain => grain.GrainId),
-        ];
+        IEnumerable<IGrainContext> remaining = givenUpMs.Keys.Where(grain => !grain.Deactivated.IsCompleted);
+        HashSet<GrainId> hung = [.. remaining.Select(grain => grain.GrainId)];
         return hung.Count > 0 && activations.All.All(grain => hung.Contains(grain.Id));
     }
 
@@ -112,14 +112,18 @@ internal sealed class HungCalls(
         }
     }
 
-    // If a grain needs more than Orleans' DeactivationTimeout to end, it stays in the directory.
-    // So its other calls get little time.
-    private bool IsOverdue(Call call) =>
-        call.IsOlderThan(options.Value.HangTime)
-        || (
-            givenUpMs.TryGetValue(call.Grain, out long sinceMs)
-            && Environment.TickCount64 - sinceMs > options.Value.StopGrace.TotalMilliseconds
-        );
+    private bool IsOverdue(Call call)
+    {
+        if (call.IsOlderThan(options.Value.HangTime))
+        {
+            return true;
+        }
+
+        // If a grain needs more than Orleans' DeactivationTimeout to end, it stays in the directory.
+        // So its other calls get little time.
+        bool wasGivenUp = givenUpMs.TryGetValue(call.Grain, out long sinceMs);
+        return wasGivenUp && Environment.TickCount64 - sinceMs > options.Value.StopGrace.TotalMilliseconds;
+    }
 
     private void GiveUpOverdueCalls()
     {
@@ -128,18 +132,16 @@ internal sealed class HungCalls(
         {
             if (!call.Task.IsCompleted && IsOverdue(call) && link.IsRolledBack(call.Class))
             {
+                const string Why = "A call hangs, and the grain's version was rolled back.";
+
                 // In the other order, the grain would begin its next call, and hang again.
-                call.Grain.Deactivate(
-                    new(
-                        DeactivationReasonCode.ActivationUnresponsive,
-                        "A call hangs, and the grain's version was rolled back."
-                    )
-                );
+                call.Grain.Deactivate(new(DeactivationReasonCode.ActivationUnresponsive, Why));
                 givenUpMs.TryAdd(call.Grain, Environment.TickCount64);
                 call.SetResult();
                 count++;
             }
         }
+
         if (count > 0)
         {
             logger.LogWarning(
@@ -163,6 +165,7 @@ internal sealed class HungCalls(
                 stuck++;
             }
         }
+
         if (stuck > 0 && !wasStopAsked)
         {
             logger.LogError(

@@ -53,13 +53,11 @@ internal sealed class InterfaceVersions(
             return [];
         }
 
-        return manifests
-            .Value.Current.Silos.Where(silo =>
-                choice.BuildOn(silo.Key) is { Record.Standing: V1.Standing.Proven } build
-                && build.Service.Name == own.Service.Name
-            )
-            .SelectMany(silo => TypesThatDifferIn(silo.Value))
-            .Distinct();
+        var oldSilos = manifests.Value.Current.Silos.Where(silo => IsOld(choice.BuildOn(silo.Key)));
+        return oldSilos.SelectMany(silo => TypesThatDifferIn(silo.Value)).Distinct();
+
+        bool IsOld(ServiceBuild? build) =>
+            build is { Record.Standing: V1.Standing.Proven } && build.Service.Name == own.Service.Name;
     }
 
     private string[] TypesThatDifferIn(GrainManifest other) => typesThatDiffer.GetValue(other, Compare);

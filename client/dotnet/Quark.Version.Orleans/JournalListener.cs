@@ -36,12 +36,15 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<JournalListener>();
-        if (
-            ProtocolInterface is null
-            || !HasEvent(Protocol, EventName)
-            || !HasConstructorWith(Protocol, typeof(IGrainContext), typeof(ILoggerFactory))
-            || services.Any(IsFactoryOfApplication)
-        )
+        if (ProtocolInterface is null)
+        {
+            return;
+        }
+
+        bool canListen =
+            HasEvent(Protocol, EventName)
+            && HasConstructorWith(Protocol, typeof(IGrainContext), typeof(ILoggerFactory));
+        if (!canListen || services.Any(IsFactoryOfApplication))
         {
             return;
         }
@@ -57,11 +60,13 @@ internal sealed class JournalListener(IServiceProvider services) : LogListener(s
 
     protected override void Hear(Exception error, IEnumerable<KeyValuePair<string, object?>> values)
     {
-        if (
-            Services.GetRequiredService<IGrainContextAccessor>().GrainContext is not { } context
-            || Services.GetRequiredService<Activations>().Find(context) is not { WasActivated: true } grain
-            || IsReadingStorage()
-        )
+        if (Services.GetRequiredService<IGrainContextAccessor>().GrainContext is not { } context)
+        {
+            return;
+        }
+
+        Activation? grain = Services.GetRequiredService<Activations>().Find(context);
+        if (grain is not { WasActivated: true } || IsReadingStorage())
         {
             return;
         }

@@ -36,12 +36,13 @@ internal abstract class LogListener(IServiceProvider services, string eventName)
     protected static bool HasEvent(Type? part, string name) =>
         part?.GetMember(name, BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance).Length > 0;
 
-    protected static bool HasConstructorWith(Type? part, params Type[] parameters) =>
-        part is not null
-        && part.GetConstructors()
-            .Any(constructor =>
-                !parameters.Except(constructor.GetParameters().Select(each => each.ParameterType)).Any()
-            );
+    protected static bool HasConstructorWith(Type? part, params Type[] parameters)
+    {
+        return part is not null && part.GetConstructors().Any(TakesAll);
+
+        bool TakesAll(ConstructorInfo constructor) =>
+            !parameters.Except(constructor.GetParameters().Select(each => each.ParameterType)).Any();
+    }
 
     /// <summary>Runs on the thread that logs the event, before Orleans goes on.</summary>
     protected abstract void Hear(Exception error, IEnumerable<KeyValuePair<string, object?>> values);

@@ -17,10 +17,7 @@ internal sealed class ManifestVersions(IServiceProvider services, SiloCode code,
     private const string BuildProperty = "qvt.build";
 
     public static ActorVersion? Read(GrainProperties? grain) =>
-        grain?.Properties.GetValueOrDefault(Property) is { } text
-        && ActorVersion.TryParse(text, out ActorVersion? version)
-            ? version
-            : null;
+        VersionSources.ParseOrNull(grain?.Properties.GetValueOrDefault(Property));
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
@@ -35,16 +32,21 @@ internal sealed class ManifestVersions(IServiceProvider services, SiloCode code,
     public ActorVersion? On(SiloAddress silo, string actorType) => Read(Find(silo, actorType));
 
     /// <summary>Null if the silo names no service.</summary>
-    public BuildName? BuildOn(SiloAddress silo, string actorType) =>
-        Find(silo, actorType)?.Properties is { } grain && grain.TryGetValue(ServiceProperty, out string? service)
-            ? new(service, grain[BuildProperty])
-            : null;
+    public BuildName? BuildOn(SiloAddress silo, string actorType)
+    {
+        var properties = Find(silo, actorType)?.Properties;
+        if (properties is null || !properties.TryGetValue(ServiceProperty, out string? service))
+        {
+            return null;
+        }
+        return new(service, properties[BuildProperty]);
+    }
 
-    private GrainProperties? Find(SiloAddress silo, string actorType) =>
-        services
-            .GetRequiredService<IClusterManifestProvider>()
-            .Current.Silos.GetValueOrDefault(silo)
-            ?.Grains.GetValueOrDefault(GrainType.Create(actorType));
+    private GrainProperties? Find(SiloAddress silo, string actorType)
+    {
+        ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
+        return cluster.Silos.GetValueOrDefault(silo)?.Grains.GetValueOrDefault(GrainType.Create(actorType));
+    }
 
     // A library may lack the chosen version. That must not keep the silo from starting.
     private ActorVersion VersionOf(Assembly assembly) =>

@@ -49,27 +49,36 @@ internal sealed class MoveCandidates(
             putOff.Clear();
             return link.IsDraining ? activations.All : [];
         }
+
         object cluster = (link.Snapshot, membership.CurrentSnapshot.Version, manifests.Current.Version);
         if (!cluster.Equals(seenCluster))
         {
             seenCluster = cluster;
             putOff.Clear();
-            typesWithDestination = destinations.TypesWithDestination([
-                .. membership
-                    .CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active)
-                    .Select(silo => silo.SiloAddress),
-            ]);
-            Activation[] misplaced =
-                typesWithDestination.Count > 0 || link.IsClosed ? [.. activations.All.Where(IsCandidate)] : [];
-            staying.Find(typesWithDestination);
-            return misplaced;
+            return FindAll();
         }
+
         if (Environment.TickCount64 >= nextRetryMs)
         {
             nextRetryMs = Environment.TickCount64 + RetryMs;
             grains = grains.Union([.. putOff.Keys.Where(grain => putOff.TryRemove(grain, out _))]);
         }
         return grains.Where(IsCandidate);
+    }
+
+    private Activation[] FindAll()
+    {
+        var active = membership.CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active);
+        typesWithDestination = destinations.TypesWithDestination([.. active.Select(silo => silo.SiloAddress)]);
+
+        Activation[] misplaced = [];
+        if (typesWithDestination.Count > 0 || link.IsClosed)
+        {
+            misplaced = [.. activations.All.Where(IsCandidate)];
+        }
+
+        staying.Find(typesWithDestination);
+        return misplaced;
     }
 
     private bool IsCandidate(Activation grain) =>

@@ -21,10 +21,11 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
 
     public object? GetService(Type serviceType) => services.GetService(serviceType);
 
-    public object? GetKeyedService(Type serviceType, object? serviceKey) =>
-        ((IKeyedServiceProvider)services).GetKeyedService(serviceType, serviceKey) is { } service
-            ? Wrap(service)
-            : null;
+    public object? GetKeyedService(Type serviceType, object? serviceKey)
+    {
+        object? service = ((IKeyedServiceProvider)services).GetKeyedService(serviceType, serviceKey);
+        return service is null ? null : Wrap(service);
+    }
 
     public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
         Wrap(services.GetRequiredKeyedService(serviceType, serviceKey));
@@ -46,28 +47,50 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
             IPlacementContext context
         )
         {
-            // The entry is removed, so that it cannot reach calls to other grains.
-            // The silo may have begun to drain meanwhile.
-            if (
-                target.RequestContextData is { } data
-                && data.Remove(DestinationKey, out object? value)
-                && value is SiloAddress chosen
-                && context.GetCompatibleSilos(target).Contains(chosen)
-                && choice.Narrow(target.GrainIdentity, [chosen]).Silos.Length > 0
-            )
+            // The silo may have begun to drain since the package chose it.
+            if (TakeDestination(target) is { } chosen && IsAllowed(chosen))
             {
                 return Task.FromResult(chosen);
             }
-            return inner.OnAddActivation(strategy, target, new NarrowedContext(context, (grain, compatible) =>
+            return inner.OnAddActivation(strategy, target, new NarrowedContext(context, Narrow));
+
+            bool IsAllowed(SiloAddress silo) =>
+                context.GetCompatibleSilos(target).Contains(silo)
+                && choice.Narrow(target.GrainIdentity, [silo]).Silos.Length > 0;
+
+            SiloAddress[] Narrow(GrainId grain, SiloAddress[] compatible)
+            {
+                SiloAddress[] allowed = AllowedSilos(strategy, grain, compatible);
+                if (allowed.Length == 0)
                 {
-                    // Stateless workers are in no directory.
-                    SiloAddress[] allowed = strategy.IsUsingGrainDirectory
-                        ? choice.Narrow(grain, compatible).Silos
-                        : workers.Narrow(grain, compatible);
-                    return allowed.Length == 0 ? compatible
-                        : IsSentToHiddenSilo(target, allowed) ? WithoutLocal(allowed, context)
-                        : allowed;
-                }));
+                    return compatible;
+                }
+                if (IsSentToHiddenSilo(target, allowed))
+                {
+                    return WithoutLocal(allowed, context);
+                }
+                return allowed;
+            }
+        }
+
+        private SiloAddress[] AllowedSilos(PlacementStrategy strategy, GrainId grain, SiloAddress[] compatible)
+        {
+            // Stateless workers are in no directory.
+            if (!strategy.IsUsingGrainDirectory)
+            {
+                return workers.Narrow(grain, compatible);
+            }
+            return choice.Narrow(grain, compatible).Silos;
+        }
+
+        // The entry is removed, so that it cannot reach calls to other grains.
+        private static SiloAddress? TakeDestination(PlacementTarget target)
+        {
+            if (target.RequestContextData is { } data && data.Remove(DestinationKey, out object? value))
+            {
+                return value as SiloAddress;
+            }
+            return null;
         }
 
         // Only a migration has no interface.
@@ -77,8 +100,11 @@ internal sealed class NarrowedDirectors(IServiceProvider services) : IKeyedServi
             && target.RequestContextData?.GetValueOrDefault(IPlacementDirector.PlacementHintKey) is SiloAddress hint
             && !allowed.Contains(hint);
 
-        private static SiloAddress[] WithoutLocal(SiloAddress[] silos, IPlacementContext context) =>
-            Array.FindAll(silos, silo => !silo.Equals(context.LocalSilo)) is { Length: > 0 } others ? others : silos;
+        private static SiloAddress[] WithoutLocal(SiloAddress[] silos, IPlacementContext context)
+        {
+            SiloAddress[] others = Array.FindAll(silos, silo => !silo.Equals(context.LocalSilo));
+            return others.Length > 0 ? others : silos;
+        }
     }
 }
 

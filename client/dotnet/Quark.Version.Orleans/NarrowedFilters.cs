@@ -20,6 +20,7 @@ internal sealed class NarrowedFilters(
     private readonly Lazy<PlacementFilterStrategyResolver> filters = new(
         services.GetRequiredService<PlacementFilterStrategyResolver>
     );
+
     private readonly Lazy<PlacementStrategyResolver> strategies = new(
         services.GetRequiredService<PlacementStrategyResolver>
     );
@@ -37,29 +38,39 @@ internal sealed class NarrowedFilters(
         {
             return silos;
         }
-        SiloAddress[] Run(SiloAddress[] among) =>
-            chain.Aggregate(among, (left, filter) =>
-                [
-                    .. services
-                        .GetRequiredKeyedService<IPlacementFilterDirector>(filter.GetType())
-                        .Filter(filter, target, left),
-                ]
-            );
 
         SiloAddress[] all = [.. silos];
-        for (SiloAddress[] rest = all; Best(grain, rest) is { Length: > 0 } best; rest = [.. rest.Except(best)])
+        SiloAddress[] rest = all;
+        while (Best(grain, rest) is { Length: > 0 } best)
         {
-            if (Run(best) is { Length: > 0 } accepted)
+            SiloAddress[] accepted = RunFilters(chain, target, best);
+            if (accepted.Length > 0)
             {
                 return accepted;
             }
+
             notes.NoteFilter(GrainClasses.ActorType(grain.Type));
+            rest = [.. rest.Except(best)];
         }
-        return Run(all);
+        return RunFilters(chain, target, all);
     }
 
-    private SiloAddress[] Best(GrainId grain, SiloAddress[] silos) =>
-        strategies.Value.GetPlacementStrategy(grain.Type).IsUsingGrainDirectory
-            ? choice.Narrow(grain, silos).Silos
-            : workers.Narrow(grain, silos);
+    private SiloAddress[] RunFilters(PlacementFilterStrategy[] chain, PlacementTarget target, SiloAddress[] silos)
+    {
+        foreach (PlacementFilterStrategy filter in chain)
+        {
+            var director = services.GetRequiredKeyedService<IPlacementFilterDirector>(filter.GetType());
+            silos = [.. director.Filter(filter, target, silos)];
+        }
+        return silos;
+    }
+
+    private SiloAddress[] Best(GrainId grain, SiloAddress[] silos)
+    {
+        if (!strategies.Value.GetPlacementStrategy(grain.Type).IsUsingGrainDirectory)
+        {
+            return workers.Narrow(grain, silos);
+        }
+        return choice.Narrow(grain, silos).Silos;
+    }
 }

@@ -10,11 +10,11 @@ namespace Quark.Version.Orleans;
 internal static class OrleansRelease
 {
 #if ORLEANS_9
-    private const string Least = "9.2",
-        Beyond = "10";
+    private const string Least = "9.2";
+    private const string Beyond = "10";
 #else
-    private const string Least = "10.0",
-        Beyond = "11";
+    private const string Least = "10.0";
+    private const string Beyond = "11";
 #endif
 
     // Microsoft.Orleans.Server has no assembly of its own, but it brings the second one. If an application names an
@@ -34,24 +34,23 @@ internal static class OrleansRelease
 
     public static void Check(string assembly, ActorVersion version)
     {
-        if (version.CompareTo(ActorVersion.Parse(Least)) < 0 || version.CompareTo(ActorVersion.Parse(Beyond)) >= 0)
+        bool isTooOld = version.CompareTo(ActorVersion.Parse(Least)) < 0;
+        bool isTooNew = version.CompareTo(ActorVersion.Parse(Beyond)) >= 0;
+        if (isTooOld || isTooNew)
         {
             throw new NotSupportedException(
-                $"This build of Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, and {assembly} has the "
-                    + $"version {version}. Give all Microsoft.Orleans packages of the application the same version"
+                $"This build of Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, "
+                    + $"and {assembly} has the version {version}. "
+                    + "Give all Microsoft.Orleans packages of the application the same version"
             );
         }
     }
 
-    // Only the informational version has the minor number. It looks like "10.2.2.
-    // Commit Hash: a5758887" or "10.3.0-rc.1. Commit Hash: a5758887".
-    private static ActorVersion? ReleaseOf(Assembly assembly) =>
-        assembly
-            .GetCustomAttribute<AssemblyInformationalVersionAttribute>()
-            ?.InformationalVersion.Split(' ', '-', '+')[0]
-            .TrimEnd('.')
-            is { } text
-        && ActorVersion.TryParse(text, out ActorVersion? version)
-            ? version
-            : null;
+    // Only the informational version has the minor number.
+    // It looks like "10.2.2. Commit Hash: a5758887" or "10.3.0-rc.1. Commit Hash: a5758887".
+    private static ActorVersion? ReleaseOf(Assembly assembly)
+    {
+        string? text = assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
+        return VersionSources.ParseOrNull(text?.Split(' ', '-', '+')[0].TrimEnd('.'));
+    }
 }

@@ -14,11 +14,12 @@ internal sealed class QuarkSilo(TrackerLink link, SiloChoice choice, GrainClasse
             { IsStopping: true } => SiloState.Stopping,
             { HasStarted: false } => SiloState.Starting,
             { IsDraining: true } => SiloState.Draining,
-            _ when classes.All.Any(grainClass =>
-                    choice.IsRolledBack(GrainType.Create(grainClass.ActorType), local.SiloAddress)
-                ) => SiloState.RolledBack,
+            _ when classes.All.Any(IsRolledBack) => SiloState.RolledBack,
             { Own.Scheduling: Scheduling.Staged } => SiloState.Staged,
             { Own.Scheduling: Scheduling.Cordoned } => SiloState.Cordoned,
             _ => SiloState.Serving,
         };
+
+    private bool IsRolledBack(GrainClass grainClass) =>
+        choice.IsRolledBack(GrainType.Create(grainClass.ActorType), local.SiloAddress);
 }

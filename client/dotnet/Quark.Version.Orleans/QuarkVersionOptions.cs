@@ -95,6 +95,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
     public override void Validate()
     {
         base.Validate();
+
         CheckTime(nameof(MoveTimeout), MoveTimeout);
         CheckTime(nameof(DrainTime), DrainTime);
         CheckTime(nameof(StopGrace), StopGrace);
@@ -104,6 +105,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
         {
             throw new ArgumentException($"LeaseTime is {LeaseTime}; it must be 2 seconds to 10 minutes");
         }
+
         if (!RolloutMovesByType.Values.Append(RolloutMoves).All(Enum.IsDefined))
         {
             throw new ArgumentException("RolloutMoves and the values of RolloutMovesByType must be Safe, None or All");
@@ -112,6 +114,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
         {
             throw new ArgumentException($"MovesAtOnce is {MovesAtOnce}; it must be at least 1");
         }
+
         if (WebPort is < 0 or > ushort.MaxValue)
         {
             throw new ArgumentException($"WebPort is {WebPort}; it must be 0 to 65535");
@@ -120,6 +123,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
         {
             throw new ArgumentException("WebPort needs a service; set the option Service or QVT_SERVICE");
         }
+
         if (!Enum.IsDefined(VersionSource))
         {
             throw new ArgumentException(

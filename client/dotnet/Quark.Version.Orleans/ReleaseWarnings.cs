@@ -30,6 +30,7 @@ internal sealed class ReleaseWarnings(
         {
             WarnOfVersions(options.Value.VersionSource);
         }
+
         NameTypesThatWait();
         WatchAsync().Ignore();
         return Task.CompletedTask;
@@ -37,16 +38,14 @@ internal sealed class ReleaseWarnings(
 
     private void WarnOfVersions(VersionSource source)
     {
-        foreach (
-            var (assembly, version) in classes
-                .All.Select(grainClass => (grainClass.Type.Assembly, grainClass.Version))
-                .Distinct()
-        )
+        var assemblies = classes.All.Select(grainClass => (grainClass.Type.Assembly, grainClass.Version)).Distinct();
+        foreach (var (assembly, version) in assemblies)
         {
             if (source.Read(assembly) is null)
             {
                 logger.LogWarning(
-                    "{Assembly} has no {Source} version such as 2.1.0, so its grains have its assembly version {Version}",
+                    "{Assembly} has no {Source} version such as 2.1.0, "
+                        + "so its grains have its assembly version {Version}",
                     assembly.GetName().Name,
                     source,
                     version
@@ -59,8 +58,9 @@ internal sealed class ReleaseWarnings(
             )
             {
                 logger.LogWarning(
-                    "The grains of {Assembly} have the version {Version}, but its informational version is {Built}. The tracker cannot tell "
-                        + "builds with one version apart. To use the informational version, set the option VersionSource",
+                    "The grains of {Assembly} have the version {Version}, but its informational version is {Built}. "
+                        + "The tracker cannot tell builds with one version apart. "
+                        + "To use the informational version, set the option VersionSource",
                     assembly.GetName().Name,
                     version,
                     built
@@ -72,15 +72,11 @@ internal sealed class ReleaseWarnings(
     // The old silos decide which grains move, so their operator must read this before the rollout.
     private void NameTypesThatWait()
     {
-        string[] types =
-        [
-            .. classes
-                .All.Where(grainClass =>
-                    grainClass is { LivesInFields: true, IsWorker: false } && fragile.WaitForLastStep(grainClass)
-                )
-                .Select(grainClass => grainClass.ActorType)
-                .Order(StringComparer.Ordinal),
-        ];
+        IEnumerable<GrainClass> waiting = classes.All.Where(grainClass =>
+            grainClass is { LivesInFields: true, IsWorker: false } && fragile.WaitForLastStep(grainClass)
+        );
+        string[] types = [.. waiting.Select(grainClass => grainClass.ActorType).Order(StringComparer.Ordinal)];
+
         if (types.Length > 0)
         {
             logger.LogInformation(
@@ -112,17 +108,20 @@ internal sealed class ReleaseWarnings(
         {
             foreach (var (name, version) in grainClass.Interfaces)
             {
-                if (
-                    link.IsTarget(grainClass)
-                    && link.RolloutOf(grainClass) is > 0 and ulong rollout
-                    && cluster.Silos.Values.Min(silo => InterfaceVersions.VersionIn(silo, name)) is { } oldest
-                    && oldest < version
-                    && warned.Add((rollout, name))
-                )
+                if (!link.IsTarget(grainClass))
+                {
+                    continue;
+                }
+
+                ulong rollout = link.RolloutOf(grainClass);
+                ushort? oldest = cluster.Silos.Values.Min(silo => InterfaceVersions.VersionIn(silo, name));
+                bool isRaised = rollout > 0 && oldest < version;
+                if (isRaised && warned.Add((rollout, name)))
                 {
                     logger.LogWarning(
-                        "Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. Calls of a new method fail "
-                            + "on grains of the old version. First release the method, and then its callers",
+                        "Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. "
+                            + "Calls of a new method fail on grains of the old version. "
+                            + "First release the method, and then its callers",
                         rollout,
                         name,
                         oldest,

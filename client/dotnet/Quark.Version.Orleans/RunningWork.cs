@@ -30,6 +30,7 @@ internal sealed class RunningWork
             {
                 return false;
             }
+
             lock (sessions)
             {
                 return sessions.Values.Any(session => session.ExpiresMs > Environment.TickCount64);
@@ -51,10 +52,10 @@ internal sealed class RunningWork
             if (nowMs >= nextSweepMs)
             {
                 nextSweepMs = expiresMs;
-                sessions
-                    .Where(each => each.Value.ExpiresMs <= nowMs)
-                    .ToList()
-                    .ForEach(expired => sessions.Remove(expired.Key));
+                foreach (var expired in sessions.Where(each => each.Value.ExpiresMs <= nowMs).ToList())
+                {
+                    sessions.Remove(expired.Key);
+                }
             }
             sessions[session] = (expiresMs, writes || sessions.GetValueOrDefault(session).HasWritten);
         }
@@ -64,7 +65,8 @@ internal sealed class RunningWork
     {
         lock (LazyInitializer.EnsureInitialized(ref sessions))
         {
-            if (!(unlessWritten && sessions.GetValueOrDefault(session).HasWritten))
+            bool staysOpen = unlessWritten && sessions.GetValueOrDefault(session).HasWritten;
+            if (!staysOpen)
             {
                 sessions.Remove(session);
             }

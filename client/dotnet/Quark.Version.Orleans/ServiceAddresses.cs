@@ -10,18 +10,21 @@ namespace Quark.Version.Orleans;
 /// </summary>
 internal static partial class ServiceAddresses
 {
-    public static string? Resolve(string? endpoints, IConfiguration configuration) =>
-        endpoints is null
-            ? null
-            : string.Join(
-                ',',
-                endpoints
-                    .Split(',', StringSplitOptions.TrimEntries)
-                    .SelectMany(address => ResolveOne(address, configuration.GetSection("services")))
-            );
+    public static string? Resolve(string? endpoints, IConfiguration configuration)
+    {
+        if (endpoints is null)
+        {
+            return null;
+        }
+
+        IConfigurationSection services = configuration.GetSection("services");
+        string[] addresses = endpoints.Split(',', StringSplitOptions.TrimEntries);
+        return string.Join(',', addresses.SelectMany(address => ResolveOne(address, services)));
+    }
 
     [GeneratedRegex(
-        @"^(?<schemes>https?(?:\+https?)?)://(?<host>(?:_(?<endpoint>[\w-]+)\.)?(?<service>[\w.-]+)(?<port>:[0-9]+)?)/?$",
+        @"^(?<schemes>https?(?:\+https?)?)://"
+            + @"(?<host>(?:_(?<endpoint>[\w-]+)\.)?(?<service>[\w.-]+)(?<port>:[0-9]+)?)/?$",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex ServiceForm();
@@ -32,23 +35,30 @@ internal static partial class ServiceAddresses
         {
             return [address];
         }
+
         string[] schemes = parts["schemes"].Value.Split('+');
         string[] asHostName = [$"{schemes[0]}://{parts["host"].Value}"];
         if (parts["port"].Success)
         {
             return asHostName;
         }
+
         IConfigurationSection service = services.GetSection(parts["service"].Value);
         string[] names = parts["endpoint"].Success ? [parts["endpoint"].Value] : ["default", .. schemes];
         var found = from name in names from scheme in schemes select AddressesIn(service.GetSection(name), scheme);
-        return found.FirstOrDefault(addresses => addresses.Length > 0)
-            ?? (
-                parts["endpoint"].Success || service.Exists()
-                    ? throw new ArgumentException(
-                        $"Endpoints has \"{address}\", but the configuration has no such address in {service.Path}:{names[^1]}"
-                    )
-                    : asHostName
+        if (found.FirstOrDefault(addresses => addresses.Length > 0) is { } first)
+        {
+            return first;
+        }
+
+        bool namesService = parts["endpoint"].Success || service.Exists();
+        if (namesService)
+        {
+            throw new ArgumentException(
+                $"Endpoints has \"{address}\", but the configuration has no such address in {service.Path}:{names[^1]}"
             );
+        }
+        return asHostName;
     }
 
     /// <summary>The section is one address or a list. An address without a scheme fits every scheme.</summary>
@@ -56,9 +66,8 @@ internal static partial class ServiceAddresses
         [
             .. from entry in endpoint.GetChildren().Prepend(endpoint)
             where !string.IsNullOrEmpty(entry.Value)
-            let address = entry.Value!.Contains("://", StringComparison.Ordinal)
-                ? entry.Value
-                : $"{scheme}://{entry.Value}"
+            let hasScheme = entry.Value!.Contains("://", StringComparison.Ordinal)
+            let address = hasScheme ? entry.Value : $"{scheme}://{entry.Value}"
             where address.StartsWith($"{scheme}://", StringComparison.OrdinalIgnoreCase)
             select address,
         ];

@@ -22,54 +22,46 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
         }
         if (link.Snapshot is not { } snapshot)
         {
-            return new(compatible, false);
+            return new(compatible, HaveItsVersion: false);
         }
+
         Registered known = RegisteredIn(snapshot);
         string actorType = GrainClasses.ActorType(grain.Type);
         if (!known.ActorTypes.Contains(actorType))
         {
-            return new(compatible, false); // such as Orleans' own grains
+            return new(compatible, HaveItsVersion: false); // such as Orleans' own grains
         }
+
         ActorTypeView type = snapshot.ActorType(actorType);
         string key = grain.Key.ToString()!;
-        ActorVersion? wanted = VersionOf(type, key);
-        int slot = RolloutSlots.Slot(actorType, key);
+        var place = new Place(actorType, type, VersionOf(type, key), RolloutSlots.Slot(actorType, key));
+
         HashSet<string?> ids = [.. compatible.Select(known.IdOf)];
         IReadOnlyList<Offer> offers = type.FindBest(key, silo => ids.Contains(silo.SiloId));
-        Offer[] owners =
-        [
-            .. offers.Where(offer =>
-                offer.Build?.Has(slot) != false && (!offer.FollowsType || (wanted ?? offer.Version) == offer.Version)
-            ),
-        ];
+
+        // The best silos have the build or the version that the grain belongs to.
+        Offer[] owners = [.. offers.Where(offer => place.BelongsTo(offer))];
         HashSet<string> owning = [.. owners.Select(offer => offer.Silo.SiloId)];
-        SiloAddress[] withItsVersion = Array.FindAll(compatible, silo =>
-            known.IdOf(silo) is { } id ? owning.Contains(id) : OwnsWithoutRecord(silo)
-        );
+        SiloAddress[] withItsVersion = Array.FindAll(compatible, Owns);
         if (withItsVersion.Length > 0)
         {
-            return new(withItsVersion, true);
+            return new(withItsVersion, HaveItsVersion: true);
         }
-        HashSet<string> offered = [.. offers.Select(offer => offer.Silo.SiloId)];
-        return new(Array.FindAll(compatible, silo => known.IdOf(silo) is not { } id || offered.Contains(id)), false);
 
-        bool OwnsWithoutRecord(SiloAddress silo)
+        // Otherwise the grain may go to any silo that the tracker offers, or that has no record.
+        HashSet<string> offered = [.. offers.Select(offer => offer.Silo.SiloId)];
+        SiloAddress[] others = Array.FindAll(compatible, silo =>
+            known.IdOf(silo) is not { } id || offered.Contains(id)
+        );
+        return new(others, HaveItsVersion: false);
+
+        bool Owns(SiloAddress silo)
         {
-            if (versions.BuildOn(silo, actorType) is { } name && snapshot.Service(name.Service) is not null)
+            if (known.IdOf(silo) is { } id)
             {
-                return type.Builds.Any(build =>
-                    new BuildName(build.Service.Name, build.Record.BuildId) == name && build.Has(slot)
-                );
+                return owning.Contains(id);
             }
-            // Silos without the package came before it, so they count as silos of the current build or version.
-            // When no rollout is open, registered silos of that version are better, because the others may have the
-            // version before it.
-            return wanted is null
-                ? owners.Any(offer => offer.Build is null or { IsCurrent: true })
-                : (
-                    versions.On(silo, actorType)
-                    ?? (type.Target is not null || owners.Length == 0 ? type.Current : null)
-                ) == wanted;
+            return OwnsWithoutRecord(silo, place, owners, snapshot);
         }
     }
 
@@ -81,20 +73,36 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
     public static ActorVersion? VersionOf(ActorTypeView type, string key)
     {
         ActorVersion? version = type.VersionOf(key);
-        return version is { } given && type.IsRolledBack(given) && !HasCurrent(type) ? type.Current : version;
+        if (version is not null && type.IsRolledBack(version) && !HasCurrent(type))
+        {
+            return type.Current;
+        }
+        return version;
     }
 
     /// <summary>Null if the silo has no record, or belongs to no service.</summary>
-    public ServiceBuild? BuildOn(SiloAddress silo) =>
-        link.Snapshot is { } snapshot && RegisteredIn(snapshot).IdOf(silo) is { } id
-            ? snapshot.BuildOf(snapshot.Silo(id)!)
-            : null;
+    public ServiceBuild? BuildOn(SiloAddress silo)
+    {
+        if (link.Snapshot is { } snapshot && RecordOf(silo, snapshot) is { } record)
+        {
+            return snapshot.BuildOf(record);
+        }
+        return null;
+    }
 
     /// <summary>A silo without a record is schedulable.</summary>
-    public Scheduling SchedulingOf(SiloAddress silo) =>
-        link.IsStopping && silo.Equals(local.SiloAddress) ? Scheduling.Draining
-        : link.Snapshot is { } snapshot && RegisteredIn(snapshot).IdOf(silo) is { } id ? snapshot.Silo(id)!.Scheduling
-        : Scheduling.Schedulable;
+    public Scheduling SchedulingOf(SiloAddress silo)
+    {
+        if (link.IsStopping && silo.Equals(local.SiloAddress))
+        {
+            return Scheduling.Draining;
+        }
+        if (link.Snapshot is { } snapshot && RecordOf(silo, snapshot) is { } record)
+        {
+            return record.Scheduling;
+        }
+        return Scheduling.Schedulable;
+    }
 
     public bool IsOpen(SiloAddress silo) => SchedulingOf(silo) is Scheduling.Schedulable or Scheduling.Unspecified;
 
@@ -111,11 +119,63 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
         && RegisteredIn(snapshot).RolledBack(type) is { Count: > 0 } rolledBack
         && rolledBack.Contains(silo.ToParsableString());
 
+    private static BuildName NameOf(ServiceBuild build) => new(build.Service.Name, build.Record.BuildId);
+
     private static bool HasCurrent(ActorTypeView type) =>
         type.Find().Any(offer => offer.FollowsType && offer.Version == type.Current);
 
-    private Registered RegisteredIn(ClusterSnapshot snapshot) =>
-        registered is { } last && last.Snapshot == snapshot ? last : registered = new Registered(snapshot);
+    /// <summary>
+    /// Whether the grain belongs on a silo that the tracker does not know, judged by Orleans' manifest.
+    /// <paramref name="owners"/> are the registered silos on which it belongs.
+    /// </summary>
+    private bool OwnsWithoutRecord(SiloAddress silo, Place place, Offer[] owners, ClusterSnapshot snapshot)
+    {
+        if (versions.BuildOn(silo, place.ActorType) is { } name && snapshot.Service(name.Service) is not null)
+        {
+            return place.Type.Builds.Any(build => NameOf(build) == name && build.Has(place.Slot));
+        }
+
+        // Silos without the package came before it, so they count as silos of the current build or version.
+        if (place.Version is null)
+        {
+            return owners.Any(offer => offer.Build is null or { IsCurrent: true });
+        }
+        if (versions.On(silo, place.ActorType) is { } version)
+        {
+            return version == place.Version;
+        }
+
+        // When no rollout is open, registered silos of the current version are better, because the others may have the
+        // version before it.
+        bool countsAsCurrent = place.Type.Target is not null || owners.Length == 0;
+        return countsAsCurrent && place.Version == place.Type.Current;
+    }
+
+    private SiloInfo? RecordOf(SiloAddress silo, ClusterSnapshot snapshot) =>
+        RegisteredIn(snapshot).IdOf(silo) is { } id ? snapshot.Silo(id) : null;
+
+    private Registered RegisteredIn(ClusterSnapshot snapshot)
+    {
+        if (registered is { } last && last.Snapshot == snapshot)
+        {
+            return last;
+        }
+
+        var fresh = new Registered(snapshot);
+        registered = fresh;
+        return fresh;
+    }
+
+    /// <summary>The version and the slot of one grain. The version is null if any will do.</summary>
+    private readonly record struct Place(string ActorType, ActorTypeView Type, ActorVersion? Version, int Slot)
+    {
+        public bool BelongsTo(Offer offer)
+        {
+            bool buildFits = offer.Build is null || offer.Build.Has(Slot);
+            bool versionFits = !offer.FollowsType || Version is null || Version == offer.Version;
+            return buildFits && versionFits;
+        }
+    }
 
     /// <summary>A snapshot's actor types, and the ids of its silos by their addresses in Orleans.</summary>
     private sealed class Registered
@@ -144,29 +204,35 @@ internal sealed class SiloChoice(TrackerLink link, ManifestVersions versions, IL
         public HashSet<string?> Draining { get; } = [];
 
         public HashSet<string?> RolledBack(GrainType grainType) =>
-            rolledBack.GetOrAdd(
-                grainType,
-                static (grainType, snapshot) =>
-                {
-                    string name = GrainClasses.ActorType(grainType);
-                    ActorTypeView type = snapshot.ActorType(name);
-                    bool hasCurrent = HasCurrent(type);
-                    bool IsRolledBack(SiloInfo silo) =>
-                        silo.ActorTypeVersions.GetValueOrDefault(name) is { } offered
-                        && snapshot.BuildOf(silo) switch
-                        {
-                            { Record.Standing: Standing.Rejected } own => type.Builds.Any(build =>
-                                build.Record.Standing == Standing.Proven && build.Service.Name == own.Service.Name
-                            ),
-                            { Record.Unnamed: false } => false,
-                            _ => hasCurrent && type.IsRolledBack(ActorVersion.Parse(offered.Version)),
-                        };
-                    return [.. snapshot.Silos.Where(IsRolledBack).Select(SiloRecord.AddressOf)];
-                },
-                Snapshot
-            );
+            rolledBack.GetOrAdd(grainType, FindRolledBack, Snapshot);
 
         /// <summary>Null if the silo has no record.</summary>
         public string? IdOf(SiloAddress silo) => ids.GetValueOrDefault(silo.ToParsableString());
+
+        private static HashSet<string?> FindRolledBack(GrainType grainType, ClusterSnapshot snapshot)
+        {
+            string name = GrainClasses.ActorType(grainType);
+            ActorTypeView type = snapshot.ActorType(name);
+            bool hasCurrent = HasCurrent(type);
+            return [.. snapshot.Silos.Where(IsRolledBack).Select(SiloRecord.AddressOf)];
+
+            bool IsRolledBack(SiloInfo silo)
+            {
+                if (silo.ActorTypeVersions.GetValueOrDefault(name) is not { } offered)
+                {
+                    return false;
+                }
+
+                return snapshot.BuildOf(silo) switch
+                {
+                    { Record.Standing: Standing.Rejected } own => HasProvenBuild(own.Service.Name),
+                    { Record.Unnamed: false } => false,
+                    _ => hasCurrent && type.IsRolledBack(ActorVersion.Parse(offered.Version)),
+                };
+            }
+
+            bool HasProvenBuild(string service) =>
+                type.Builds.Any(build => build.Record.Standing == Standing.Proven && build.Service.Name == service);
+        }
     }
 }

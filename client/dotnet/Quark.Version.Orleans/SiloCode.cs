@@ -26,9 +26,12 @@ internal sealed class SiloCode
             .Append(Assembly.GetEntryAssembly()?.ManifestModule);
         string assemblies = Name(modules.Distinct().Select(module => $"{module?.ModuleVersionId}"));
 
-        OwnId = BuildName.WithVariables(options.Service, options.Build) is { Service.Length: > 0, Id: "" }
-            ? assemblies[..12]
-            : options.Build ?? "";
+        OwnId = options.Build ?? "";
+        if (BuildName.WithVariables(options.Service, options.Build) is { Service.Length: > 0, Id: "" })
+        {
+            OwnId = assemblies[..12];
+        }
+
         Build = BuildName.WithVariables(options.Service, OwnId);
         StatePrefix = Name([$"{assemblies} {options.Version} {Build}"]);
     }

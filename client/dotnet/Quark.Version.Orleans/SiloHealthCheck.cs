@@ -21,11 +21,9 @@ internal sealed class SiloHealthCheck(IQuarkSilo silo) : IHealthCheck
             SiloState.Serving or SiloState.Cordoned => HealthStatus.Degraded,
             _ => context.Registration.FailureStatus,
         };
-        return Task.FromResult(
-            new HealthCheckResult(
-                status,
-                isConnected || state == SiloState.Disabled ? $"{state}" : $"{state}, not connected to a tracker"
-            )
-        );
+
+        bool lacksTracker = !isConnected && state != SiloState.Disabled;
+        string description = lacksTracker ? $"{state}, not connected to a tracker" : $"{state}";
+        return Task.FromResult(new HealthCheckResult(status, description));
     }
 }

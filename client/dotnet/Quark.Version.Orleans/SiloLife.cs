@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace Quark.Version.Orleans;
 
@@ -11,10 +10,8 @@ internal sealed class SiloLife(
     Activations activations,
     StatelessWorkers workers,
     GrainClasses classes,
-    IClusterMembershipService membership,
-    ILocalSiloDetails local,
+    OtherSilos others,
     IOptions<QuarkVersionOptions> options,
-    IOptions<SiloMessagingOptions> messaging,
     ILogger<SiloLife> logger
 ) : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -29,38 +26,33 @@ internal sealed class SiloLife(
         lifecycle.Subscribe<TrackerLink>(ServiceLifecycleStage.RuntimeInitialize - 1, link.JoinAsync, _ =>
             link.DisposeAsync().AsTask()
         );
+
         // Stages stop in reverse order, so the grains move while all of Orleans still runs.
         lifecycle.Subscribe<GrainMover>(ServiceLifecycleStage.Last, StartAsync, DrainAsync);
         lifecycle.Subscribe<SiloLife>(
             ServiceLifecycleStage.BecomeActive - 1,
             _ => Task.CompletedTask,
-            PassCallsOnAsync
+            others.PassCallsOnAsync
         );
     }
 
-    /// <summary>The last silo has nowhere to send grains or calls.</summary>
-    private bool IsLast =>
-        membership.CurrentSnapshot.Members.Values.All(silo =>
-            silo.Status == SiloStatus.Dead || silo.SiloAddress.Equals(local.SiloAddress)
-        );
-
     private async Task StartAsync(CancellationToken cancel)
     {
-        foreach (
-            string type in options.Value.RolloutMovesByType.Keys.Where(type =>
-                classes.Find(GrainType.Create(type)) is null
-            )
-        )
+        IEnumerable<string> namedTypes = options.Value.RolloutMovesByType.Keys;
+        foreach (string type in namedTypes.Where(type => classes.Find(GrainType.Create(type)) is null))
         {
             logger.LogWarning(
-                "RolloutMovesByType names {Type}, but this silo has no such grain type. The type of HelloGrain is hello",
+                "RolloutMovesByType names {Type}, but this silo has no such grain type. "
+                    + "The type of HelloGrain is hello",
                 type
             );
         }
+
         if (!options.Value.HasWebPort)
         {
             await link.BecomeActiveAsync(cancel); // With a web port, WebFrontEnd does this later.
         }
+
         moving = Task.Run(() => mover.RunAsync(stop.Token), CancellationToken.None);
         following = Task.Run(FollowChangesAsync, CancellationToken.None);
     }
@@ -69,21 +61,25 @@ internal sealed class SiloLife(
     {
         ClusterSnapshot? seen = null;
         (V1.Standing?, bool?, bool?) standing = default;
+
         // Before the first snapshot, a wait would end with each refusal of the tracker.
         while (link.Snapshot is null)
         {
             await Task.Delay(TimeSpan.FromSeconds(1), stop.Token);
         }
+
         while (true)
         {
             seen = await link.Watch.WaitAsync(snapshot => snapshot != seen, stop.Token);
             workers.FollowChange();
             activations.Alarm.Ring();
+
             var before = standing;
             standing = (link.Build?.Record.Standing, link.Build?.IsCurrent, link.Build?.IsTarget);
             if (link.IsDraining || standing != before)
             {
-                link.Lease.RenewNow(); // Heartbeats carry the progress of the drain, and their answers carry the silo's claim.
+                // Heartbeats carry the progress of the drain, and their answers carry the silo's claim.
+                link.Lease.RenewNow();
             }
         }
     }
@@ -93,29 +89,17 @@ internal sealed class SiloLife(
         link.BeginToStop();
         workers.FollowChange();
         activations.Alarm.Ring();
-        await moving
-            .WaitAsync(IsLast ? TimeSpan.Zero : options.Value.DrainTime, cancel)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        TimeSpan drainTime = others.AreAllDead ? TimeSpan.Zero : options.Value.DrainTime;
+        await moving.WaitAsync(drainTime, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await stop.CancelAsync();
         await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await moving;
-        if (!IsLast && activations.All.Count() is > 0 and int left)
+
+        if (!others.AreAllDead && activations.All.Count() is > 0 and int left)
         {
             logger.LogWarning("{Grains} grains are still on this silo. Orleans deactivates them", left);
         }
         link.Lease.Advance(V1.SiloStatus.ShuttingDown);
-    }
-
-    /// <summary>
-    /// Orleans has told silos and clients that this silo shuts down, and has waited a while.
-    /// This waits for the rest of <c>StopGrace</c>.
-    /// </summary>
-    private async Task PassCallsOnAsync(CancellationToken cancel)
-    {
-        TimeSpan rest = options.Value.StopGrace - messaging.Value.WaitForMessageToBeQueuedForOutboundTime;
-        if (rest > TimeSpan.Zero && !IsLast)
-        {
-            await Task.Delay(rest, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
     }
 }

@@ -13,8 +13,13 @@ internal sealed class SiloRecord(
 )
 {
     private const string AddressLabel = "orleans.silo";
-    private const string ServicesLabel = "orleans.services"; // tells the tracker that this package places grains by the builds of services
-    private const string FirstAnswersLabel = "orleans.first-answers"; // tells other silos that this package times first answers apart
+
+    // Tells the tracker that this package places grains by the builds of services.
+    private const string ServicesLabel = "orleans.services";
+
+    // Tells other silos that this package times first answers apart.
+    private const string FirstAnswersLabel = "orleans.first-answers";
+
     private const string InterfacesLabel = "orleans.interfaces";
     private const int InterfacesInLabel = 32; // the tracker limits both the number of labels and their size
 
@@ -45,21 +50,22 @@ internal sealed class SiloRecord(
             Labels = { options.Value.Labels },
             ActorTypeVersions = { classes.All.ToDictionary(grain => grain.ActorType, Describe) },
         };
+
         if (options.Value.WebPort is > 0 and int webPort)
         {
             silo.Port = (uint)webPort; // Other silos take Orleans' port from the label.
             silo.ActorTypeVersions.Add($"{silo.Service}-web", new() { Version = "0" });
         }
+
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
         silo.Labels[ServicesLabel] = "1";
         silo.Labels[FirstAnswersLabel] = "1";
-        foreach (
-            var (interfaces, index) in Interfaces(classes.All)
-                .Chunk(InterfacesInLabel)
-                .Select((chunk, index) => (chunk, index))
-        )
+
+        string[][] chunks = [.. Interfaces(classes.All).Chunk(InterfacesInLabel)];
+        for (int index = 0; index < chunks.Length; index++)
         {
-            silo.Labels[index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}"] = string.Join(' ', interfaces);
+            string label = index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}";
+            silo.Labels[label] = string.Join(' ', chunks[index]);
         }
         return silo;
     }

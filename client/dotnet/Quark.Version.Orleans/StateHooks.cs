@@ -52,6 +52,7 @@ internal sealed class GrainRuntimeHook(IGrainRuntime inner) : IGrainRuntime
         {
             return storage;
         }
+
         states.Add(participant);
         return new Storage<TState>(storage, states);
     }
@@ -72,8 +73,14 @@ internal sealed class GrainRuntimeHook(IGrainRuntime inner) : IGrainRuntime
 
         public bool RecordExists => inner.RecordExists;
 
-        public Task ReadStateAsync() =>
-            states.IsArriving((IGrainMigrationParticipant)inner) ? Task.CompletedTask : inner.ReadStateAsync();
+        public Task ReadStateAsync()
+        {
+            if (states.IsArriving((IGrainMigrationParticipant)inner))
+            {
+                return Task.CompletedTask;
+            }
+            return inner.ReadStateAsync();
+        }
 
         public Task WriteStateAsync() => inner.WriteStateAsync();
 

@@ -34,11 +34,8 @@ internal sealed class StayingGrains(
             select new Group(alike.Key.ActorType, alike.Key.why, [.. alike]),
         ];
 
-        foreach (
-            Group group in found.ExceptBy(groups.Select(each => (each.ActorType, each.Why)), each =>
-                (each.ActorType, each.Why)
-            )
-        )
+        var logged = groups.Select(each => (each.ActorType, each.Why));
+        foreach (Group group in found.ExceptBy(logged, each => (each.ActorType, each.Why)))
         {
             logger.LogInformation(
                 "{Grains} grains of {Type} stay on this silo for now, because {Why}. A drain moves them",
@@ -47,6 +44,7 @@ internal sealed class StayingGrains(
                 group.Why
             );
         }
+
         groups = found;
         Refresh();
     }

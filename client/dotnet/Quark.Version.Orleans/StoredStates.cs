@@ -44,7 +44,8 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
-        (arrival, CameByMove) = (rehydrationContext, true);
+        arrival = rehydrationContext;
+        CameByMove = true;
         states.ForEach(Restore);
     }
 
@@ -54,6 +55,7 @@ internal sealed class StoredStates(string code) : IGrainMigrationParticipant
         {
             return;
         }
+
         var received = new Received(arrival, code);
         state.OnRehydrate(received);
         if (received.WasFound)

@@ -30,6 +30,9 @@ internal static class VersionSources
             VersionSource.File => assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version,
             _ => assembly.GetName().Version?.ToString(),
         };
-        return text is not null && ActorVersion.TryParse(text, out ActorVersion? version) ? version : null;
+        return ParseOrNull(text);
     }
+
+    public static ActorVersion? ParseOrNull(string? text) =>
+        text is not null && ActorVersion.TryParse(text, out ActorVersion? version) ? version : null;
 }

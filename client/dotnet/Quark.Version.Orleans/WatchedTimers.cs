@@ -16,22 +16,18 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
     )
     {
         ArgumentNullException.ThrowIfNull(callback);
+
         // Orleans gives each grain that enumerates a timer, which only drops abandoned enumerators.
         if (grainContext is SystemTarget || state is IAsyncEnumerableGrainExtension)
         {
             return inner.RegisterGrainTimer(grainContext, callback, state, options);
         }
+
         var timer = new Timer(grainContext, activations);
-        return timer.Start(
-            inner.RegisterGrainTimer(
-                grainContext,
-                (each, cancel) => timer.TickAsync(() => callback(each, cancel), cancel),
-                state,
-                options
-            ),
-            options.DueTime,
-            options.Period
-        );
+        IGrainTimer registered = inner.RegisterGrainTimer(grainContext, TickAsync, state, options);
+        return timer.Start(registered, options.DueTime, options.Period);
+
+        Task TickAsync(TState each, CancellationToken cancel) => timer.TickAsync(() => callback(each, cancel), cancel);
     }
 
     [Obsolete("Orleans has replaced it by RegisterGrainTimer")]
@@ -48,18 +44,12 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
         {
             return inner.RegisterTimer(grainContext, callback, state, dueTime, period);
         }
+
         var timer = new Timer(grainContext, activations);
-        return timer.Start(
-            inner.RegisterTimer(
-                grainContext,
-                each => timer.TickAsync(() => callback(each), default),
-                state,
-                dueTime,
-                period
-            ),
-            dueTime,
-            period
-        );
+        IDisposable registered = inner.RegisterTimer(grainContext, TickAsync, state, dueTime, period);
+        return timer.Start(registered, dueTime, period);
+
+        Task TickAsync(object? each) => timer.TickAsync(() => callback(each), default);
     }
 
     private sealed class Timer(IGrainContext context, Activations activations) : IGrainTimer
@@ -114,7 +104,9 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
 
         private void Note(TimeSpan dueTime, TimeSpan period)
         {
-            (ticksAgain, repeats) = (dueTime != Timeout.InfiniteTimeSpan, period != Timeout.InfiniteTimeSpan);
+            ticksAgain = dueTime != Timeout.InfiniteTimeSpan;
+            repeats = period != Timeout.InfiniteTimeSpan;
+
             if (activations.Find(context) is { WasActivated: true } grain)
             {
                 CountIn(ticksAgain && !comesBack ? grain : null);
@@ -129,6 +121,7 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
         {
             grain?.Work.AddTimer();
             grain?.Class.StartsTimers = true;
+
             Activation? before = Interlocked.Exchange(ref countedIn, grain);
             before?.Work.RemoveTimer();
             if (before is not null && grain is null)

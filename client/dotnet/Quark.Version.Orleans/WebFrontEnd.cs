@@ -22,24 +22,30 @@ internal sealed class WebFrontEnd(
     public bool IsUnguarded { get; } =
         options.Value.WebPort is null && Type.GetType(ServerType) is { } server && services?.IsService(server) == true;
 
-    public Task StartedAsync(CancellationToken cancellationToken) =>
-        options.Value.HasWebPort ? link.BecomeActiveAsync(cancellationToken) : Task.CompletedTask;
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        if (!options.Value.HasWebPort)
+        {
+            return Task.CompletedTask;
+        }
+        return link.BecomeActiveAsync(cancellationToken);
+    }
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (options.Value.HasWebPort && link.HasStarted)
+        if (!options.Value.HasWebPort || !link.HasStarted)
         {
-            link.Lease.Drain(options.Value.DrainTime);
-            double untilMs = Environment.TickCount64 + options.Value.DrainTime.TotalMilliseconds;
-            while (
-                link.Lease.IsAnnouncingDrain
-                && Environment.TickCount64 < untilMs
-                && !cancellationToken.IsCancellationRequested
-            )
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(50), CancellationToken.None);
-            }
+            return;
         }
+
+        link.Lease.Drain(options.Value.DrainTime);
+        double untilMs = Environment.TickCount64 + options.Value.DrainTime.TotalMilliseconds;
+        while (link.Lease.IsAnnouncingDrain && MayWait())
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), CancellationToken.None);
+        }
+
+        bool MayWait() => Environment.TickCount64 < untilMs && !cancellationToken.IsCancellationRequested;
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -39,6 +39,7 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         {
             return context.Invoke();
         }
+
         var (step, takesObserver) = methods.GetOrAdd(
             context.Request.GetType(),
             static (_, request) => (StepOf(request), TakesObserver(request)),
@@ -46,6 +47,7 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         );
         work.HasObservers |= takesObserver;
         work.UsesSessions |= step != Step.None;
+
         return step switch
         {
             Step.Enumerate => EnumerateAsync(context, work),
@@ -61,14 +63,15 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
     /// </summary>
     public Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (
-            context
-                is { MethodName: "Prepared", InterfaceName: Manager, SourceContext: { } source, Request: var request }
-            && activations.Find(source) is { } grain
-            && request.GetArgument(1) is Guid id
-        )
+        if (context is not { MethodName: "Prepared", InterfaceName: Manager, SourceContext: { } source })
         {
-            grain.Work.Close(new(id, Read(request.GetArgument(3), "Name") as string), unlessWritten: true);
+            return context.Invoke();
+        }
+
+        if (activations.Find(source) is { } grain && context.Request.GetArgument(1) is Guid id)
+        {
+            var session = new Session(id, Read(context.Request.GetArgument(3), "Name") as string);
+            grain.Work.Close(session, unlessWritten: true);
             source.Scheduler.QueueAction(grain.LeaveIfIdle);
         }
         return context.Invoke();
@@ -118,17 +121,15 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         // A call that brings no transaction starts its own, and ends it before it returns.
         object? joined = Read(Read(call.Request, "TransactionInfo"), "TransactionId");
         await call.Invoke();
+
         if (joined is Guid id && Read(Read(call.Response, "TransactionInfo"), "Participants") is IDictionary states)
         {
             foreach (DictionaryEntry state in states)
             {
                 if (Read(state.Key, "Reference") is GrainReference owner && owner.GrainId == call.TargetId)
                 {
-                    work.Open(
-                        new(id, Read(state.Key, "Name") as string),
-                        Lifetime,
-                        writes: Read(state.Value, "Writes") is > 0
-                    );
+                    var session = new Session(id, Read(state.Key, "Name") as string);
+                    work.Open(session, Lifetime, writes: Read(state.Value, "Writes") is > 0);
                 }
             }
         }

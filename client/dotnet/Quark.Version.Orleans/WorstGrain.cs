@@ -23,6 +23,7 @@ internal sealed class WorstGrain
         {
             return;
         }
+
         lock (gate)
         {
             CountsOf(rollout).NoteGoodCall(grain);
@@ -89,7 +90,9 @@ internal sealed class WorstGrain
             {
                 worst = null;
             }
-            return leftOut = 0;
+
+            leftOut = 0;
+            return 0;
         }
     }
 }

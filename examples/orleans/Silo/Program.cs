@@ -1,6 +1,6 @@
 // One silo of the upgrade. Without --tracker, it runs as plain Orleans.
 // usage: Counters --name NAME --port PORT --gateway PORT --redis HOST:PORT --directory Redis|Default|Distributed
-// [--tracker URL]
+//                 [--tracker URL]
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -34,6 +34,7 @@ builder.UseOrleans(silo =>
 #pragma warning restore ORLEANSEXP003
             break;
     }
+
     if (builder.Configuration["tracker"] is { } tracker)
     {
         silo.UseQuarkVersions(tracker);

@@ -76,8 +76,9 @@ public sealed class Child : IDisposable
         }
     }
 
-    private InvalidOperationException Fault(string what) =>
-        new(
-            $"{process.StartInfo.FileName} {string.Join(' ', process.StartInfo.ArgumentList)} {what}:\n{string.Join('\n', lines.TakeLast(40))}"
-        );
+    private InvalidOperationException Fault(string what)
+    {
+        string command = $"{process.StartInfo.FileName} {string.Join(' ', process.StartInfo.ArgumentList)}";
+        return new($"{command} {what}:\n{string.Join('\n', lines.TakeLast(40))}");
+    }
 }

@@ -122,9 +122,8 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
     public async Task CallAllAsync()
     {
         await Load.AllAnsweredAsync();
-        Say(
-            $"    grains: {string.Join(", ", Load.Spread.Select(silo => $"{silo.Value} on {silo.Key}"))}; {Load.Figures.Failed} calls failed so far"
-        );
+        string spread = string.Join(", ", Load.Spread.Select(silo => $"{silo.Value} on {silo.Key}"));
+        Say($"    grains: {spread}; {Load.Figures.Failed} calls failed so far");
     }
 
     /// <summary>Ends the load, and prints its figures.</summary>
@@ -135,8 +134,10 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
         {
             Say($"calls failed with {error.GetType().Name}: {error.Message}");
         }
+
         await using ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync(Redis);
         RedisValue[] others = await connection.GetDatabase().ListRangeAsync(ICounterGrain.DoubledKey);
+
         // The grains of a killed silo could not say that they ended.
         Figures figures = Load.Figures with { Doubled = others.Count(silo => !killed.Contains(silo.ToString())) };
         print($"{figures}");
@@ -152,6 +153,7 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
             silo.Dispose();
             await File.WriteAllTextAsync(Path.Combine(logs, $"{name}.log"), silo.Output);
         }
+
         redis?.Dispose();
         Tracker.Dispose();
         await Task.WhenAll(calls, client?.StopAsync() ?? Task.CompletedTask)

@@ -6,6 +6,7 @@ int grains = 10_000;
 int rate = 2000;
 bool withPackage = true;
 GrainDirectory directory = GrainDirectory.Redis;
+
 for (var words = new Queue<string>(args); words.TryDequeue(out string? flag); )
 {
     string Value() => words.TryDequeue(out string? value) ? value : "";
@@ -21,7 +22,8 @@ for (var words = new Queue<string>(args); words.TryDequeue(out string? flag); )
         default:
             Console.Error.WriteLine($"{flag}: unknown flag, or a wrong value");
             Console.Error.WriteLine(
-                "usage: ./dev demo orleans [--without-package] [--grains N] [--rate CALLS-A-SECOND] [--directory redis|default|distributed]"
+                "usage: ./dev demo orleans [--without-package] [--grains N] [--rate CALLS-A-SECOND] "
+                    + "[--directory redis|default|distributed]"
             );
             return 2;
     }
@@ -36,7 +38,8 @@ try
     Task<Figures> upgrade = withPackage
         ? RollingUpgrade.WithPackageAsync(cluster, grains, rate)
         : RollingUpgrade.WithoutPackageAsync(cluster, grains, rate);
-    return (await upgrade.WaitAsync(stop.Token)).IsFlawless || !withPackage ? 0 : 1;
+    Figures figures = await upgrade.WaitAsync(stop.Token);
+    return figures.IsFlawless || !withPackage ? 0 : 1;
 }
 catch (Exception error)
 {

@@ -21,9 +21,11 @@ public static class RollingUpgrade
                 // An operator drains the first silo. For the others, SIGTERM alone does it.
                 await cluster.ControlAsync("silo drain old-1 --wait --drain-time 3m");
             }
+
             await cluster.StopSiloAsync($"old-{number}");
             await cluster.CallAllAsync();
         }
+
         await cluster.ControlAsync("rollout advance counter");
         return await cluster.FinishAsync();
     }

@@ -227,6 +227,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
             silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
         }
+
         silo.AddIncomingGrainCallFilter(call =>
         {
             if (call.Grain is SceneGrain)
@@ -243,9 +244,11 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         options["Build"] = build.Name;
         options["RolloutMoves"] = $"{build.Moves}";
         options["FastEnough"] = $"{Build.FastEnough}";
+
         options["LeaseTime"] = "00:00:09";
         options["CallTimeout"] = "00:01:00";
         options["StopGrace"] = "00:00:00.001";
+
         build.AddPackage(silo);
     }
 

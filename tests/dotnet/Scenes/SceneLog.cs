@@ -27,8 +27,8 @@ public sealed class SceneLog(string silo, ConcurrentQueue<string> lines) : ILogg
         Func<TState, Exception?, string> formatter
     )
     {
-        string format =
-            $"{(state as IEnumerable<KeyValuePair<string, object?>>)?.FirstOrDefault(value => value.Key == "{OriginalFormat}").Value}";
+        var values = state as IEnumerable<KeyValuePair<string, object?>>;
+        string format = $"{values?.FirstOrDefault(value => value.Key == "{OriginalFormat}").Value}";
         if (repeatsByFormat.AddOrUpdate(format, 1, (_, repeats) => repeats + 1) <= MostRepeats)
         {
             lines.Enqueue($"{DateTime.UtcNow:HH:mm:ss.f} {silo}: {formatter(state, exception)} {exception?.Message}");

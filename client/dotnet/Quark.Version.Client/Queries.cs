@@ -5,10 +5,10 @@ using Quark.Version.V1;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Adds the id of this process's silo to its finds, and remembers their newest questions.
+/// Adds the id of this process's silo to its finds, and remembers their newest queries.
 /// A watch repeats these, so that no release stops the last silo that this process can get.
 /// </summary>
-internal sealed class Questions(string cluster) : Interceptor
+internal sealed class Queries(string cluster) : Interceptor
 {
     private const int MostOfType = 8;
     private const int MostTypes = 4096;
@@ -60,16 +60,13 @@ internal sealed class Questions(string cluster) : Interceptor
             }
             if (newestFirst.TryGetValue(idle.ActorType, out List<DemandCount>? ofType))
             {
-                newestFirst[idle.ActorType] =
-                [
-                    idle,
-                    .. ofType.Where(known => !IsSameQuestion(known, idle)).Take(MostOfType - 1),
-                ];
+                IEnumerable<DemandCount> others = ofType.Where(known => !IsSameQuery(known, idle));
+                newestFirst[idle.ActorType] = [idle, .. others.Take(MostOfType - 1)];
             }
         }
     }
 
-    /// <summary>All remembered questions, as idle ones.</summary>
+    /// <summary>All remembered queries, as idle ones.</summary>
     public DemandCount[] Idle()
     {
         lock (gate)
@@ -92,7 +89,8 @@ internal sealed class Questions(string cluster) : Interceptor
         // The caller may use its request again.
         FindCompatibleSilosRequest named = find.Clone();
         named.SiloId = find.SiloId.Length > 0 ? find.SiloId : SiloIdBeside(find.Caller);
-        DemandCount question = QuestionOf(find);
+        DemandCount query = QueryOf(find);
+
         AsyncUnaryCall<TResponse> call = continuation((TRequest)(object)named, context);
         return new(
             RememberIfAnsweredAsync(),
@@ -102,20 +100,20 @@ internal sealed class Questions(string cluster) : Interceptor
             call.Dispose
         );
 
-        // The tracker would end a watch that repeats an invalid question.
+        // The tracker would end a watch that repeats an invalid query.
         async Task<TResponse> RememberIfAnsweredAsync()
         {
             TResponse answer = await call.ResponseAsync.ConfigureAwait(false);
-            Remember(question);
+            Remember(query);
             return answer;
         }
     }
 
     private static string NameOf(string cluster) => cluster.Length > 0 ? cluster : "default";
 
-    private static DemandCount QuestionOf(FindCompatibleSilosRequest find)
+    private static DemandCount QueryOf(FindCompatibleSilosRequest find)
     {
-        var question = new DemandCount
+        var query = new DemandCount
         {
             ActorType = find.ActorType,
             Version = find.Version,
@@ -125,18 +123,19 @@ internal sealed class Questions(string cluster) : Interceptor
             SiloId = find.SiloId,
             WithoutActor = find is { ActorId: "", Pick: false },
         };
+
         if (find.HasContractFingerprint)
         {
-            question.ContractFingerprint = find.ContractFingerprint;
+            query.ContractFingerprint = find.ContractFingerprint;
         }
         if (find.HasNoOlder)
         {
-            question.NoOlder = find.NoOlder;
+            query.NoOlder = find.NoOlder;
         }
-        return question;
+        return query;
     }
 
-    private static bool IsSameQuestion(DemandCount a, DemandCount b) =>
+    private static bool IsSameQuery(DemandCount a, DemandCount b) =>
         (a.Version, a.Range, a.Mode, a.HasContractFingerprint, a.ContractFingerprint, a.HasNoOlder, a.NoOlder)
         == (b.Version, b.Range, b.Mode, b.HasContractFingerprint, b.ContractFingerprint, b.HasNoOlder, b.NoOlder);
 
