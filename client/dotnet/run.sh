@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
+# usage: run.sh pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -28,6 +28,13 @@ trap stop_compiler EXIT
 
 build() { dotnet build "$1" --verbosity quiet -maxcpucount:1 >&2; }
 
+# $1: what CSharpier does with the C# files that git knows or would add
+csharpier() {
+    cd "$root"
+    dotnet tool restore >&2
+    git ls-files -co --exclude-standard '*.cs' | grep -vxF -f <(git ls-files --deleted) | xargs -d '\n' dotnet csharpier "$1"
+}
+
 # $1: which tests
 run_tests() {
     build "$here/qvt.slnx"
@@ -45,12 +52,8 @@ pack)
     dotnet pack "$here/Quark.Version.Orleans" --no-build --verbosity quiet
     ls "$root"/build/nuget/*.nupkg
     ;;
-lint)
-    # The rules of style and the analyzers run in every build, where their warnings are errors.
-    for folder in client/dotnet examples tests/dotnet tests/bench/peers tests/integration/failures/orleans; do
-        dotnet format whitespace "$root/$folder" --folder --verify-no-changes
-    done
-    ;;
+format) csharpier format ;;
+lint) csharpier check ;; # The rules of style and the analyzers run in every build, where their warnings are errors.
 test) run_tests 'Length!=slow&Length!=soak' ;;
 test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
 test-slow)
@@ -74,7 +77,7 @@ demo)
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
+    echo "usage: $0 pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
     exit 2
     ;;
 esac

@@ -1,5 +1,5 @@
 # The checks of `./dev lint`. They read the sources, and need nothing built.
-foreach(name IN ITEMS layers sources paths conditionals reasons clocks references advice fixtures)
+foreach(name IN ITEMS layers sources paths conditionals csharp reasons clocks references advice fixtures)
     qvt_script_test(lint_${name} COMMAND ${QVT_PYTHON} tools/lint/${name}.py LABELS lint)
 endforeach()
 qvt_script_test(lint_left_out COMMAND ${QVT_PYTHON} tools/lint/left_out.py "${PROJECT_BINARY_DIR}" LABELS lint)

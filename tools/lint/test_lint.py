@@ -8,6 +8,7 @@ from pathlib import Path
 
 import clocks
 import conditionals
+import csharp
 import layers
 import paths
 import reasons
@@ -234,6 +235,37 @@ class Conditionals(Scratch):
     def test_plain_values_comments_and_texts_are_clean(self):
         self.write("server/api/a.c", 'x = c ? y : z; /* a ? b ? */\nQVT_TRY(f(a ? "?" : "", b ? \'?\' : 0));\n')
         self.assertEqual(conditionals.check(self.root), [])
+
+
+class CSharp(Scratch):
+    def faults_of(self, code):
+        self.write("tests/A.cs", code + "\n")
+        return [fault.removeprefix("tests/A.cs:") for fault in csharp.check(self.root)]
+
+    def test_wide_code_comments_and_texts_are_found(self):
+        for form in ("F({});", "// {}", "/// <summary>{}</summary>", 'F("{}");'):
+            word = "x" * (120 - len(form.format("")))
+            self.assertEqual(self.faults_of(form.format(word)), [])
+            self.assertEqual(self.faults_of(form.format(word + "x")), ["1: wider than 120 columns"])
+
+    def test_chained_and_nested_choices_are_found(self):
+        for code in ("return a ? 1\n    : b ? 2\n    : 3;", "return a ? 1\n    : (b ?? (c ? 2 : 3));",
+                     'F(@"\\");\nF($"{(a ? "x" : b ? "y" : "z")}");'):
+            self.assertEqual(self.faults_of(code), ["2: a chain of ?:; write an if"], code)
+
+    def test_choice_that_keeps_a_value_is_found(self):
+        self.assertEqual(self.faults_of("x = a?.B is null ? x : y;"), ["1: ?: assigns x to itself; write an if"])
+
+    def test_other_question_marks_are_clean(self):
+        for code in ("int? x = a?.B ?? c?[0] ?? (d ? 1 : 2); // a ? b ? c", 'F("""\n" a ? b ? c\n""");',
+                     'F($"a ? {(a ? "x" : "")} ? {(b ? 1 : 2)}");'):
+            self.assertEqual(self.faults_of(code), [], code)
+
+    def test_long_paragraph_is_found(self):
+        ten = "F();\n" * 10
+        self.assertEqual(self.faults_of(ten + "F();"), ["11: more than 10 statements without a blank line; write paragraphs"])
+        self.assertEqual(self.faults_of(ten + "\n" + ten), [])
+        self.assertEqual(self.faults_of("using System;\nprivate int x;\n" * 11), [])
 
 
 class Reasons(Scratch):
