@@ -7,6 +7,7 @@ endif()
 
 set(suites
     support
+    invariants
     unit/base
     unit/rules
     unit/rpc/wire

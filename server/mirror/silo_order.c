@@ -12,13 +12,6 @@
 #include "base/check.h"
 #include "server/mirror/state.h"
 
-#define RUN_MAX 128u
-
-struct silo_run {
-    uint32_t count;
-    struct silo *silos[RUN_MAX];
-};
-
 void silo_order_deinit(struct silo_order *order)
 {
     for (uint32_t i = 0; i < order->run_count; i++) {
@@ -114,12 +107,12 @@ static qvt_status split_run(struct silo_order *order, struct silo_run **out, uin
 {
     struct silo_run *run = *out;
     uint32_t at = find_run(order, run->silos[0]->view.id);
-    bool is_last = *index == RUN_MAX && at + 1 == order->run_count;
-    uint32_t kept = is_last ? RUN_MAX : RUN_MAX / 2;
+    bool is_last = *index == SILO_RUN_MAX && at + 1 == order->run_count;
+    uint32_t kept = is_last ? SILO_RUN_MAX : SILO_RUN_MAX / 2;
 
     struct silo_run *next = NULL;
     QVT_TRY(insert_run(order, at + 1, &next));
-    next->count = RUN_MAX - kept;
+    next->count = SILO_RUN_MAX - kept;
     memcpy(next->silos, &run->silos[kept], next->count * sizeof(run->silos[0]));
     run->count = kept;
     for (uint32_t i = 0; i < next->count; i++) {
@@ -147,7 +140,7 @@ qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const str
         index = find_end(run, silo->view.id);
     }
 
-    if (run->count == RUN_MAX) {
+    if (run->count == SILO_RUN_MAX) {
         QVT_TRY(split_run(order, &run, &index));
     }
 
@@ -176,7 +169,7 @@ static void join_runs(struct silo_order *order, uint32_t at)
 
     struct silo_run *run = order->runs[at];
     const struct silo_run *next = order->runs[at + 1];
-    if (run->count + next->count > RUN_MAX / 2) {
+    if (run->count + next->count > SILO_RUN_MAX / 2) {
         return;
     }
 
@@ -192,7 +185,7 @@ void silo_order_remove(struct silo_order *order, const struct silo *silo)
     struct silo_run *run = silo->runs[order->kind];
     uint32_t index = find_silo(order, run, silo);
     uint32_t at = 0; /* only needed if the run is dropped or joined below */
-    if (run->count <= RUN_MAX / 4) {
+    if (run->count <= SILO_RUN_MAX / 4) {
         at = find_run(order, run->silos[0]->view.id);
     }
 
@@ -202,7 +195,7 @@ void silo_order_remove(struct silo_order *order, const struct silo *silo)
 
     if (run->count == 0) {
         drop_run(order, at);
-    } else if (run->count < RUN_MAX / 4) {
+    } else if (run->count < SILO_RUN_MAX / 4) {
         join_runs(order, at);
     }
 }

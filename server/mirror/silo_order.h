@@ -9,12 +9,18 @@
 
 struct mirror_silo;
 struct silo;
-struct silo_run;
+
+#define SILO_RUN_MAX 128u
+
+struct silo_run {
+    uint32_t count;
+    struct silo *silos[SILO_RUN_MAX];
+};
 
 /* A silo may be in one order of each kind. silo.runs says where it is. */
 enum silo_order_kind { SILO_ORDER_ALL, SILO_ORDER_GROUP, SILO_ORDER_KINDS };
 
-/* Start from {.kind = …}. Invariants: no run is empty; silo->runs[kind] has the silo. */
+/* Start from {.kind = …}. */
 struct silo_order {
     struct silo_run **runs;
     uint32_t run_count;

@@ -1,11 +1,5 @@
 /* The inside of a mirror: records, their order, and the silos behind the index of versions. Private to this folder
- * and to server/propose.
- *
- * Invariants:
- * 1. a record is in `table`, in the ordered chain, and unless it is an audit entry in `order`, or in none of them;
- * 2. each address with open silos (rules/address.h) has one of them in `addresses`, and address_link leads to the
- *    others;
- * 3. set->members[position] of a silo is the silo; set is NULL if it has no versions. */
+ * and to server/propose. invariants.c lists what holds for them. */
 #ifndef QVT_SERVER_MIRROR_STATE_H
 #define QVT_SERVER_MIRROR_STATE_H
 
@@ -59,7 +53,7 @@ struct takeover {
 /* A silo's entry in the indexes. */
 struct silo {
     struct mirror_silo view; /* a copy of image_silo, so that a pointer to it also leads to this entry */
-    struct version_set *set;
+    struct version_set *set; /* NULL: the silo has no versions */
     struct record *record;
     struct list address_link; /* to the other open silos at its address */
     struct takeover takeover;

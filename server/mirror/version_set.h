@@ -78,7 +78,7 @@ struct set_type {
     uint32_t position; /* in type->sets */
 };
 
-/* Invariants: lives while it has members or reservations; sets[types[i].position] of types[i].type is this set. */
+/* The silos that have the same versions and the same build. */
 struct version_set {
     uint64_t hash;
     uint64_t encoded_hash; /* a hash of the versions as the record of its first silo has them */

@@ -9,7 +9,7 @@
  *    input. server/app/driver.c makes that call, through api_turn.
  * 2. In that turn, replica_flush proposes the queued commands in one batch. Each sees the changes of those before it.
  * 3. store_append writes the batch's changes if the store's head is still the mirror's. The same transaction grants
- *    and ends leases. One append is in flight at a time, and new commands wait in the queue meanwhile.
+ *    and ends leases. New commands wait in the queue meanwhile.
  * 4. on_appended applies the changes to the mirror, and then answers the commands.
  *
  * A batch of only refusals and no-ops has nothing to append. With a shared store, the mirror may be outdated. The
@@ -19,7 +19,9 @@
  * - Conflict: another replica appended first. Its changes are applied, and the commands are proposed again.
  * - Unmet: a silo that was to expire has renewed its lease. The expiry is dropped, and the rest is proposed again.
  * - Failed: nothing was written. The commands that depend on the append get the store's error.
- * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again. */
+ * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again.
+ *
+ * invariants.c lists what holds between these steps. */
 #include "server/replica/commit.h"
 
 #include <stdlib.h>
@@ -36,17 +38,6 @@
 
 #define BATCH_CHANGES_MAX 100u
 #define BATCH_BYTES_MAX (1u << 20)
-
-/* A command that has no answer yet. */
-struct pending_command {
-    struct list link; /* in replica->queue or replica->proposed */
-    struct command command;
-    replica_on_outcome on_outcome;
-    void *data;
-    struct proposal proposal;
-    qvt_error *refusal; /* owned; NULL: none */
-    bool depends; /* earlier commands of the batch made changes, so its answer holds only if these are committed */
-};
 
 /* ---- answering commands ---- */
 

@@ -5,6 +5,17 @@
 #include "base/list.h"
 #include "server/replica/replica.h"
 
+/* A command that has no answer yet. */
+struct pending_command {
+    struct list link; /* in replica->queue or replica->proposed */
+    struct command command;
+    replica_on_outcome on_outcome;
+    void *data;
+    struct proposal proposal;
+    qvt_error *refusal; /* owned; NULL: none */
+    bool depends; /* earlier commands of the batch made changes, so its answer holds only if these are committed */
+};
+
 extern const qvt_error replica_no_memory;
 
 /* Sets the error to UNAVAILABLE, with the advice to ask again soon. */

@@ -66,7 +66,7 @@ struct replica {
     bool loaded; /* there is a mirror; until then, reads are refused */
     bool wake_asked;
 
-    /* commit.c. `proposed` is empty unless an append or a confirmation is in flight. */
+    /* commit.c. invariants.c lists what holds for these members. */
     struct list queue;    /* struct pending: commands that wait for a batch */
     struct list proposed; /* struct pending: commands that wait for the store's answer */
     int64_t flush_us;     /* when the queue stops waiting; INT64_MAX: it does not wait for a time */

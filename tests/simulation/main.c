@@ -1,11 +1,15 @@
 /* Runs one story for each seed. If a story breaks a rule, it prints the rule and the command that repeats the story, and
- * goes on. With --expect-broken, it ends at the first such story, and fails if there is none. */
+ * goes on. With --expect-broken, it ends at the first such story, and fails if there is none.
+ *
+ * A broken invariant counts as a broken rule. But a mutant tests either the judges or one invariant. So --expect-broken
+ * ignores invariants, unless --invariant gives the beginning of one. The run then fails if anything else breaks first. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/invariants/report.h"
 #include "tests/simulation/world.h"
 
 enum { BROKEN_MAX = 20 }; /* a run ends after so many broken stories */
@@ -15,7 +19,8 @@ struct run_plan {
     uint64_t count;
     bool tracing;
     enum story story;
-    bool expects_broken; /* a mutant is planted: a rule must not hold */
+    bool expects_broken;   /* a mutant is planted: a rule must not hold */
+    const char *invariant; /* the beginning of the invariant that the mutant must break; NULL: none */
 };
 
 static struct {
@@ -50,6 +55,8 @@ static bool read_plan(struct run_plan *plan, int argc, char **argv)
             plan->story = STORY_CALLERS;
         } else if (strcmp(argv[i], "--expect-broken") == 0) {
             plan->expects_broken = true;
+        } else if (strcmp(argv[i], "--invariant") == 0 && has_value) {
+            plan->invariant = argv[++i];
         } else if (strcmp(argv[i], "--seed") == 0 && has_value && read_number(argv[++i], &plan->from)) {
             plan->count = 1;
         } else if (strcmp(argv[i], "--from") == 0 && has_value && read_number(argv[++i], &plan->from)) {
@@ -166,6 +173,17 @@ static void print_totals(const struct run_plan *plan)
     }
 }
 
+static void on_broken_invariant(void *world, const char *invariant)
+{
+    world_broken(world, "broken invariant: %s", invariant);
+}
+
+static void ignore_invariant(void *world, const char *invariant)
+{
+    (void)world;
+    (void)invariant;
+}
+
 int main(int argc, char **argv)
 {
     static struct world world;
@@ -177,6 +195,10 @@ int main(int argc, char **argv)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
+
+    const bool tests_judges = plan.expects_broken && plan.invariant == NULL;
+    invariants_listen(tests_judges ? ignore_invariant : on_broken_invariant, &world);
+
     const unsigned broken_max = plan.expects_broken ? 1 : BROKEN_MAX;
     unsigned broken = 0;
     for (uint64_t seed = plan.from; seed < plan.from + plan.count && broken < broken_max; seed++) {
@@ -195,5 +217,10 @@ int main(int argc, char **argv)
         }
     }
     print_totals(&plan);
+
+    if (plan.invariant != NULL && strstr(world.broken, plan.invariant) == NULL) {
+        printf("expected the broken invariant \"%s\"\n", plan.invariant);
+        return 1;
+    }
     return (broken > 0) == plan.expects_broken ? 0 : 1;
 }

@@ -94,6 +94,7 @@ MAY_INCLUDE_FEATURES = {
     "server/mirror/contracts.c": ["rollouts"],
     "server/mirror/contracts.h": ["rollouts"],
     "server/mirror/decisions.c": ["drains", "homes", "rollouts"],
+    "server/mirror/invariants.c": ["rollouts"],
     "server/mirror/touched_types.c": ["rollouts"],
     "server/mirror/version_set.h": ["rollouts"],
     "server/propose/audit.c": ["rollouts"],

@@ -1,5 +1,5 @@
 /* What the records say about the slots of actor types with homes (docs/actors/homes.md). A type has homes if it has
- * records of the kind RECORD_KIND_HOMES. One change puts all 32 of them, and one change deletes them. */
+ * records of the kind RECORD_KIND_HOMES. invariants.c lists what holds for them. */
 #ifndef QVT_SERVER_MIRROR_HOMES_HOMES_H
 #define QVT_SERVER_MIRROR_HOMES_HOMES_H
 

@@ -1,5 +1,5 @@
 # Requests, questions and rules for whatever keeps a mirror; the scene keeps one alone. Other suites use them too.
-qvt_library(mirror_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_propose test_support dep::cunit)
+qvt_library(mirror_rules SOURCES questions.c requests.c seed_rules.c LINK checked_mirror qvt_propose test_support dep::cunit)
 qvt_library(mirror_scene SOURCES rollouts/rollout_scene.c scene.c LINK mirror_rules)
 
 foreach(path IN ITEMS
