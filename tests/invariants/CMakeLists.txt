@@ -23,3 +23,16 @@ qvt_checked_library(checked_replica
     INVARIANTS server/replica/invariants.c
     STEPS replica_turn replica_leave
     LINK checked_mirror qvt_replica)
+
+qvt_checked_library(checked_needs
+    INVARIANTS server/control/callers/invariants.c
+    STEPS needs_of_build needs_list_callers needs_caller_remains needs_caller_is_present
+    LINK checked_replica qvt_control)
+
+# These tests break each invariant, and expect its number.
+qvt_library(invariants_expect SOURCES expect.c LINK test_support)
+qvt_test(invariants_commit_test SOURCES commit_test.c LINK invariants_expect replica_world)
+qvt_test(invariants_homes_test SOURCES homes_test.c LINK invariants_expect mirror_scene)
+qvt_test(invariants_mirror_test SOURCES mirror_test.c LINK invariants_expect mirror_scene)
+qvt_test(invariants_needs_test SOURCES needs_test.c ../unit/server/control/callers/asking.c
+    LINK invariants_expect mirror_scene checked_needs)

@@ -2,7 +2,7 @@
  * goes on. With --expect-broken, it ends at the first such story, and fails if there is none.
  *
  * A broken invariant counts as a broken rule. But a mutant tests either the judges or one invariant. So --expect-broken
- * ignores invariants, unless --invariant gives the beginning of one. The run then fails if anything else breaks first. */
+ * ignores invariants, unless --invariant names one. The run then fails if anything else breaks first. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

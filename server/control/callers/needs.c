@@ -10,7 +10,9 @@
  * A build is also needed while the current build is stranded, and this one is not.
  *
  * Where evidence is missing, each offered version counts as asked for. Types with homes keep no build, because only the
- * holder of a slot can serve its actors. The only failure is a lack of memory, which frees nothing. */
+ * holder of a slot can serve its actors. The only failure is a lack of memory, which frees nothing.
+ *
+ * invariants.c lists what holds for the result. */
 #include "server/control/callers/needs.h"
 
 #include <string.h>
@@ -20,50 +22,10 @@
 #include "rules/address.h"
 #include "rules/rollouts/rollout.h"
 #include "server/mirror/drains/drain.h"
-#include "server/control/callers/find_share.h"
+#include "server/control/callers/needs_state.h"
 
-/* A build of a service that has silos which are not DEAD. */
-struct running_build {
-    struct running_build *next;
-    const struct placement_build *build;
-    uint64_t key;
-    uint32_t open;                        /* silos that callers can get */
-    uint32_t reserve;                     /* silos that they could get if the drains of a release were cancelled */
-    bool is_sound;                        /* a silo takes all callers, and is not suspect */
-    bool drains;                          /* a silo drains, and is not empty yet */
-    bool has_rivals;                      /* its service may have needed builds */
-    const struct query_group *last_asked; /* the last group that has listed it as a caller */
-    /* The rest are the results for the service that was judged last. */
-    bool stays;                     /* it has a share */
-    bool is_winner;                 /* it gets the actors of that service */
-    bool calls_anyway;              /* it is a caller, even without a share and without a need */
-    enum need_cause cause;          /* why it was kept */
-    struct needing_callers callers; /* only for a build of that service */
-    struct find_share share;        /* the finds of these callers, among all finds of that service */
-};
-
-struct group_member {
-    const struct group_member *next;
-    const struct asked_query *asked;
-};
-
-struct group_caller {
-    const struct group_caller *next;
-    const struct running_build *build;
-};
-
-/* The queries that the same builds can serve. */
-struct query_group {
-    struct query_group *next;
-    enum need_cause cause; /* NEED_CALLERS, or why the queries are only assumed */
-    const struct group_member *members;
-    const struct group_caller *callers;
-    bool has_outside_caller;      /* one that belongs to no build */
-    struct running_build *choice; /* the build that this round would keep */
-    bool is_forced;               /* no other build could be kept */
-    uint32_t build_count;
-    struct running_build *builds[];
-};
+_Static_assert(NEED_CALLERS < NEED_REST && NEED_REST < NEED_DRAINING_CALLERS && NEED_DRAINING_CALLERS < NEED_DOUBT,
+               "judge_service tries the causes in their order, and a lasting need must come before a brief one");
 
 void needs_init(struct needs *needs)
 {
@@ -639,9 +601,14 @@ static bool judge_service(struct needs *needs, const struct mirror_service *serv
 
 /* ---- answers ---- */
 
-const struct needing_callers *needs_list_callers(const struct needs *needs, uint64_t key)
+const struct needing_callers *needs_list_callers(struct needs *needs, const struct mirror_service *service,
+                                                 uint64_t key)
 {
     static const struct needing_callers NONE = {.count = 0};
+    if (!judge_service(needs, service, 0)) {
+        return &NONE;
+    }
+
     const struct running_build *build = find_build(needs, key);
     return build == NULL ? &NONE : &build->callers;
 }

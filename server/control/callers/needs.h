@@ -65,8 +65,9 @@ bool needs_caller_is_present(struct needs *needs, const struct mirror_service *s
 void needs_find_missing(char out[MISSING_VERSION_MAX], struct needs *needs, const struct mirror_service *service,
                         uint64_t key, uint64_t other_key);
 
-/* The callers behind the last result of needs_of_build, which was for this key. Valid until the next call that
- * takes `needs`. */
-const struct needing_callers *needs_list_callers(const struct needs *needs, uint64_t key);
+/* The callers that need the service's build with this key, as needs_of_build judges it for the winner 0. Without
+ * memory, the list is empty. Valid until the next call that takes `needs`. */
+const struct needing_callers *needs_list_callers(struct needs *needs, const struct mirror_service *service,
+                                                 uint64_t key);
 
 #endif

@@ -81,13 +81,9 @@ static bool restores_slots(const struct change *change)
     return change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SNAPSHOT_RESTORED;
 }
 
-static bool holder_has_term(const struct slot_step *step)
+static bool terms_are_numbered(const struct slot_step *step)
 {
-    const struct home_slot *slot = step->now;
-    if (slot->term == HOME_TERM_NEW || slot->target_term == HOME_TERM_NEW) {
-        return false;
-    }
-    return slot->holder == 0 || slot->term > 0;
+    return step->now->term != HOME_TERM_NEW && step->now->target_term != HOME_TERM_NEW;
 }
 
 static bool move_is_valid(const struct slot_step *step)
@@ -161,12 +157,12 @@ static const struct {
     bool (*holds)(const struct slot_step *step);
     const char *text;
 } SLOT_INVARIANTS[] = {
-    {holder_has_term, "homes 3: a holder has a term, and no record has HOME_TERM_NEW"},
+    {terms_are_numbered, "homes 3: no record has the placeholder HOME_TERM_NEW"},
     {move_is_valid, "homes 4: a move goes from a holder to another silo, which gets a higher term"},
     {only_moves_are_marked, "homes 5: only a moving slot has a target term, or is cancelled or overdue"},
 
     {terms_grow, "homes 6: the terms of a slot only grow, and its silos change only with its terms"},
-    {living_holder_hands_over, "homes 7: a living holder loses a slot only by its move, or by a claim"},
+    {living_holder_hands_over, "homes 7: a living holder loses a slot only by its move, a claim or a snapshot"},
     {hold_keeps_slot, "homes 8: during the hold, only claims and snapshots write slots"},
     {deletion_keeps_term, "homes 9: a change that deletes slots records their highest term"},
 };

@@ -7,6 +7,7 @@
 
 #include "server/mirror/state.h"
 #include "server/api/api_impl.h"
+#include "tests/invariants/report.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/api/fixture.h"
 
@@ -152,8 +153,16 @@ static void state_of_a_retired_type_is_deleted_after_30_days_unless_it_has_a_rol
     }
 }
 
+/* The next test pretends that the states are large, so the mirror's count of their bytes is wrong. */
+static void expect_only_wrong_size(void *data, const char *invariant)
+{
+    (void)data;
+    EXPECT_TEXT(invariant, "mirror 5: the count and the size of each kind are those of its records");
+}
+
 static void states_of_retired_types_make_room_and_a_rollback_stays_for_30_days(void)
 {
+    invariants_listen(expect_only_wrong_size, NULL);
     for (int is_rolled_back = 0; is_rolled_back < 2; is_rolled_back++) {
         retire_type(is_rolled_back);
         replica_mirror(cluster_find(fixture.api, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] += 100u
@@ -164,6 +173,7 @@ static void states_of_retired_types_make_room_and_a_rollback_stays_for_30_days(v
         CU_ASSERT_PTR_NULL(type_state());
         fixture_close(&fixture);
     }
+    invariants_listen(NULL, NULL);
 }
 
 /* Puts a record that has only this value in one field. */

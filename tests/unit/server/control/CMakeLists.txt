@@ -1,7 +1,7 @@
 foreach(path IN ITEMS
         callers/demand callers/demand_memory callers/needs drains/stop_check drains/versions)
     cmake_path(GET path FILENAME module)
-    qvt_test(server_control_${module}_test SOURCES ${path}_test.c callers/asking.c LINK mirror_scene qvt_control test_support)
+    qvt_test(server_control_${module}_test SOURCES ${path}_test.c callers/asking.c LINK mirror_scene checked_needs test_support)
 endforeach()
 
 qvt_test(server_control_proxy_presence_test SOURCES guard/proxy_presence_test.c LINK qvt_control test_support)

@@ -47,6 +47,26 @@ static void the_current_build_is_needed_if_the_target_cannot_serve_a_caller(void
     asking_close(&asking);
 }
 
+static void the_callers_of_a_build_do_not_depend_on_earlier_calls(void)
+{
+    begin();
+    asking_ask(&asking, "billing Order 1.0.0");
+    const struct mirror *mirror = asking.scene.mirror;
+    const struct mirror_service *orders = mirror_service(mirror, qvt_slice_text("orders"));
+    const uint64_t key = mirror_silo_build_key(scene_silo(&asking.scene, "a1"));
+
+    struct needs needs;
+    needs_init(&needs);
+    needs_begin(&needs, &(struct needs_input){mirror, &asking.demand, demand_now_us(&asking.demand), NULL});
+    EXPECT_EQUAL(needs_list_callers(&needs, orders, key)->count, 1);
+
+    EXPECT_EQUAL(needs_of_build(&needs, orders, key, key).cause, NEED_NONE);
+    EXPECT_EQUAL(needs_list_callers(&needs, orders, key)->count, 1);
+
+    needs_deinit(&needs);
+    asking_close(&asking);
+}
+
 static void a_caller_keeps_a_build_needed_for_10_minutes_after_its_last_report(void)
 {
     begin();
@@ -95,6 +115,7 @@ static void in_doubt_only_the_last_build_of_a_version_is_kept(void)
 }
 
 SUITE_MAIN("server/control/needs", SUITE_CASE(the_current_build_is_needed_if_the_target_cannot_serve_a_caller),
+           SUITE_CASE(the_callers_of_a_build_do_not_depend_on_earlier_calls),
            SUITE_CASE(a_caller_keeps_a_build_needed_for_10_minutes_after_its_last_report),
            SUITE_CASE(silos_of_the_target_count_as_callers_but_those_of_a_dead_build_do_not),
            SUITE_CASE(silos_do_not_keep_their_own_build_needed_even_if_their_names_do_not_fit),
