@@ -126,7 +126,7 @@ class Stage:
         command += ["--start", "sh $QVT_BUILD/start.sh", "--stop", "kill $(cat $QVT_BUILD/pid)"]
         if self.site.pinned:
             command += ["--drain-time", DRAIN_TIME]
-        if self.plan.scene.has_trial:
+        if self.plan.scene.has_trial and build == "new":
             command += self.trial_flags()
         return command
 
