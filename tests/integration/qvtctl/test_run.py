@@ -571,6 +571,25 @@ class Homes(RunTestCase):
         self.start("--homed", "--slots-file", "third.json", *flags)
         self.hold(third=1024)
 
+    def test_lock_file_counts_if_the_predecessor_ends_during_the_registration(self):
+        self.server = self.serve("--home-lease=10m")
+        self.ctl("cluster", "create", "default")
+        flags = ("--ttl", "10m", "--lock-file", "lock")
+        first = self.start_homed("a", *flags)
+        self.hold(a=1024)
+        before = self.file("lock").read_text()
+
+        self.server.process.send_signal(signal.SIGSTOP)
+        try:
+            second = self.start("--homed", "--slots-file", "second.json", *flags)
+            second.logs("another process has the lock")
+            time.sleep(0.5)  # nothing shows when the registration begins
+            first.close()
+            harness.until(lambda: self.file("lock").read_text() != before, what="the second wrapper has the lock")
+        finally:
+            self.server.process.send_signal(signal.SIGCONT)
+        self.hold(second=1024)
+
     def test_second_wrapper_cannot_share_the_file(self):
         self.server = self.serve("--home-lease=10m")
         self.ctl("cluster", "create", "default")

@@ -284,6 +284,7 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
         QVT_TRY(wire_put_bytes(request, quark_version_v1_RegisterSiloRequest_ended_instances_tag,
                                qvt_slice_make(file->ended[i], INSTANCE_ID_BYTES)));
     }
+    homes_of(hooks)->has_sent_proof = file->ended_count > 0;
 
     out->has_lapsed = host_registers(host);
     log_unsaved_actors(homes_of(hooks));
@@ -315,7 +316,10 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
         return QVT_OK;
     }
 
-    lock_file_forget_ended(&homes->lock_file);
+    if (homes->has_sent_proof) {
+        lock_file_forget_ended(&homes->lock_file);
+        uv_timer_stop(&homes->lock_timer);
+    }
     if (local != NULL) {
         local_homes_hold(local, grant->incarnation);
     }
@@ -532,7 +536,7 @@ bool homes_may_log(struct homes *homes)
 
 /* --- the lock file --- */
 
-enum { LOCK_PAUSE_MS = 100 };
+enum { LOCK_PAUSE_MS = 100, PROOF_PAUSE_MS = 1000 };
 
 static void warn_of_lock_file(const struct homes *homes, const char *why)
 {
@@ -541,22 +545,24 @@ static void warn_of_lock_file(const struct homes *homes, const char *why)
               log_text("message", why));
 }
 
-/* The process that had the lock may still hold slots, so the tracker gets the proof of its end at once. */
+/* The process that had the lock may still hold slots, so the tracker gets the proof of its end at once. The timer
+ * runs until a registration has delivered the proof, because one may fail, or may already be under way without it. */
 static void on_lock_timer(uv_timer_t *timer)
 {
     struct homes *homes = timer->data;
     struct lock_file *file = &homes->lock_file;
     struct registration *registration = &homes->client->registration;
     qvt_error error;
-    if (lock_file_try_again(file, homes->options.lock_file, registration->instance_id, &error) != QVT_OK) {
+    if (file->is_awaited &&
+        lock_file_try_again(file, homes->options.lock_file, registration->instance_id, &error) != QVT_OK) {
         warn_of_lock_file(homes, error.message);
     }
 
-    if (!file->is_awaited) {
-        uv_timer_stop(timer);
-    }
     if (file->ended_count > 0) {
+        uv_timer_set_repeat(timer, PROOF_PAUSE_MS);
         registration_repeat(registration);
+    } else if (!file->is_awaited) {
+        uv_timer_stop(timer);
     }
 }
 

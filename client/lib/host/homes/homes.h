@@ -44,8 +44,9 @@ struct homes {
     struct buf *ends; /* for each type: `moves` and `reached` of the next EndMovesRequest */
     uv_async_t wake;
     uv_timer_t timer;
-    uv_timer_t lock_timer;   /* runs while lock_file.is_awaited */
-    int64_t logged_us;       /* when homes_may_log was last true */
+    uv_timer_t lock_timer; /* runs while another process has the lock, and until the tracker has the proof of its end */
+    bool has_sent_proof;   /* the last registration named the lock file's ended instances */
+    int64_t logged_us;     /* when homes_may_log was last true */
     uint64_t logged_unsaved; /* qvt_homes_report.actors_unsaved, as far as it was logged */
     unsigned open;           /* counts the open handles and channels, and the server */
     struct job stopping;
