@@ -47,7 +47,8 @@ public sealed class DrainTests : SiloTest
             };
 
         await Qvtctl("silo drain a");
-        await Wait.Until(() => (a.Moves("moved"), a.Moves("deactivated"), a.Moves("stuck")) == (1, 1, 1));
+        await Wait.Until(() => a.Moves("moved") + a.Moves("deactivated") + a.Moves("stuck") >= 3);
+        Assert.Equal((1, 1, 1), (a.Moves("moved"), a.Moves("deactivated"), a.Moves("stuck")));
         Assert.NotEqual(DrainPhase.Empty, (await DrainOf("a"))?.Phase);
 
         gate.SetResult();
