@@ -66,7 +66,7 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
     }
 }
 
-/* The earlier build may have no silos now. Its queries count all the same, because it is about to start again. */
+/* The earlier build may have no silos now. Its queries still count, because it is about to start again. */
 static void find_stranded_callers(struct rollback *rollback, const struct asked_query *asked)
 {
     if (asked->query.is_rest || query_is_served(&asked->query, &rollback->offers)) {
