@@ -73,7 +73,8 @@ qvt_status answer_settle_position(Quark__Version__V1__Position *position, const 
     }
 
     if (position_parse(&named, qvt_slice_text(position->text)) != QVT_OK) {
-        return qvt_error_field(error, field, "\"%s\" is no position such as 12.0123456789abcdef", position->text);
+        return qvt_error_field(error, field, "\"%s\" is not a valid position; an example is 12.0123456789abcdef",
+                               position->text);
     }
     if (is_rounded(position, &named)) {
         position->revision = named.revision;

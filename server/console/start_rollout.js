@@ -16,7 +16,7 @@ const STEP = new RegExp(String.raw`^(\d+|\d*\.\d\d?)%(?::(0|(?:${TIME_PART})+))?
 /** @param {string} text such as `5%:10m`, `.5%:1h30m` or `25%:approval` @returns {Sent<'RolloutStep'>} */
 function parseStep(text) {
   const [, share, time] = STEP.exec(text.replace(APPROVAL, '')) ?? [];
-  if (!share) throw new Error(`"${text}" is no step. Write a share such as 5%, or 5%:10m with a time, or 5%:approval.`);
+  if (!share) throw new Error(`"${text}" is not a valid step. Write a share such as 5%, or 5%:10m with a time, or 5%:approval.`);
   const parts = [...(time ?? '').matchAll(new RegExp(TIME_PART, 'g'))];
   const seconds = parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * SECONDS[unit], 0);
   return { basisPoints: Math.round(Number(share) * 100), time: time && `${Number(seconds.toFixed(3))}s`, approval: APPROVAL.test(text) };

@@ -34,7 +34,7 @@ static qvt_status validate_range(const char *text, qvt_error *error)
     if (slice.len == 0 || range_parse(&range, slice, &why) == QVT_OK) {
         return QVT_OK;
     }
-    return qvt_error_field(error, "policy.range", "\"%s\" is no range: %s", UTF8_SHORT_TEXT(text), why);
+    return qvt_error_field(error, "policy.range", "\"%s\" is not a valid range: %s", UTF8_SHORT_TEXT(text), why);
 }
 
 static qvt_status validate_ramp(const Quark__Version__V1__Ramp *ramp, qvt_error *error)

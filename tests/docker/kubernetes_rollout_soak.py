@@ -437,7 +437,7 @@ class Release(LongCase):
         self.assertIn('"order" not found', self.shell(RELEASE[:-1], 1))
         self.assertIn('"orders" not found', self.shell(f"{RELEASE} -n default", 1))
         self.assertIn("nowhere", self.shell(f"{RELEASE} --context nowhere", 1))
-        self.assertIn("no name of a Deployment", self.shell("qvtctl release kubernetes statefulset/orders", 2))
+        self.assertIn("not a valid Deployment name", self.shell("qvtctl release kubernetes statefulset/orders", 2))
         self.assertIn("kubectl cannot run", self.shell(f"PATH={harness.BIN_DIR} {RELEASE}", 1))
         self.assertIn("is paused", self.shell(f"kubectl rollout pause deployment/orders\n{RELEASE}", 1))
         self.shell("kubectl rollout resume deployment/orders\nkubectl set env deployment/orders QVT_BUILD=fixed")

@@ -35,7 +35,7 @@ public sealed class ConfigurationTests
 
     [Theory]
     [InlineData("false", "QuarkVersions is a single value")]
-    [InlineData("""{ "Endpoint": "a:1" }""", "QuarkVersions:Endpoint is no option")]
+    [InlineData("""{ "Endpoint": "a:1" }""", "QuarkVersions:Endpoint is not an option")]
     [InlineData("""{ "Endpoints": ["a:1"] }""", "QuarkVersions:Endpoints is a list")]
     [InlineData("""{ "IsFailure": true }""", "QuarkVersions:IsFailure can be set only in code")]
     [InlineData("""{ "Enabled": "no" }""", "QuarkVersions:Enabled is \"no\"; it must be true or false")]

@@ -32,7 +32,7 @@ CASES = {
     "verb_suffix": service(method('get: "/v1/things:list"', "a literal is made of letters")),
     "relative_path": service(method('get: "v1/things"', "must start with /")),
     "empty_segment": service(method('get: "/v1//things"', "empty segment")),
-    "unknown_body": service(method('post: "/v1/x" body: "nmae"', 'body "nmae" is no field of bad.v1.Request')),
+    "unknown_body": service(method('post: "/v1/x" body: "nmae"', 'body "nmae" is not a field of bad.v1.Request')),
     "scalar_body": service(method('post: "/v1/x" body: "name"', 'body "name" must be a singular message')),
     "get_with_body": service(method('get: "/v1/x" body: "*"', "a get has no body")),
     "delete_with_body": service(method('delete: "/v1/x" body: "*"', "a delete has no body")),

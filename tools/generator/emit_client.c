@@ -73,7 +73,8 @@ static const char read_source[] =
     "    if (pb_decode(&stream, type, response)) {\n"
     "        return QVT_OK;\n"
     "    }\n"
-    "    return qvt_error_set(error, QVT_INTERNAL, NULL, \"the response is no %s: %s\", name, PB_GET_ERROR(&stream));\n"
+    "    return qvt_error_set(error, QVT_INTERNAL, NULL, \"the response is not a valid %s: %s\", name, "
+    "PB_GET_ERROR(&stream));\n"
     "}\n\n";
 
 /* The function that starts a call has no request parameter if the client streams. */

@@ -232,7 +232,7 @@ static bool check_body(struct model *model, struct model_route *route)
 
     route->body_field = model_find_field(method->input, route->body, strlen(route->body));
     if (route->body_field == NULL) {
-        model_error(model, file, method->http_line, "%s: body \"%s\" is no field of %s", method->name, route->body,
+        model_error(model, file, method->http_line, "%s: body \"%s\" is not a field of %s", method->name, route->body,
                     method->input->full_name);
     } else if (route->body_field->repeated || route->body_field->message == NULL) {
         model_error(model, file, method->http_line, "%s: body \"%s\" must be a singular message", method->name,

@@ -191,7 +191,7 @@ def check_feature(path, target):
 def check_quoted(root, path, layer, name):
     target = resolve(root, name)
     if target is None:
-        return f'"{name}" is no path from the source root' if layer not in ("generated", "examples") else None
+        return f'"{name}" is not a path from the source root' if layer not in ("generated", "examples") else None
     if fault := check_feature(path, target):
         return fault
     if layer in WITHOUT_EFFECTS and target in EFFECT_HEADERS:

@@ -160,7 +160,7 @@ class Layers(Scratch):
         self.expect_fault("tools/generator/a.c", '"rpc/call/call.h"', "must not include common/rpc/call")
 
     def test_paths_are_rooted(self):
-        self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is no path from the source root")
+        self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is not a path from the source root")
 
     def test_general_parts_of_the_proxy_do_not_include_those_for_haproxy(self):
         self.write("client/qvtctl/proxy/haproxy/backend.h", "")

@@ -24,7 +24,7 @@ internal sealed class OptionsFromConfiguration(IConfiguration configuration) : I
             ?.PropertyType;
         if (type is null)
         {
-            throw new ArgumentException($"{entry.Path} is no option of Quark.Version.Orleans");
+            throw new ArgumentException($"{entry.Path} is not an option of Quark.Version.Orleans");
         }
         if (type.IsAssignableTo(typeof(Delegate)))
         {

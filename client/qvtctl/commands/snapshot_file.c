@@ -139,7 +139,7 @@ static enum exit_code read_head(FILE *file, const char *path, struct head *head)
     char *at = line + sizeof magic - 1;
     if (fgets(line, sizeof line, file) == NULL || strncmp(line, magic, sizeof magic - 1) != 0 || *at < '0' ||
         *at > '9') {
-        return report(EXIT_REFUSED, "%s is no snapshot", path);
+        return report(EXIT_REFUSED, "%s is not a valid snapshot", path);
     }
 
     unsigned long format = strtoul(at, &at, 10);

@@ -199,7 +199,7 @@ static enum outcome prepare_deployment(struct release *release)
     const bool has_kind = slash != NULL && strncmp(argument, "deploy", strlen("deploy")) == 0;
     self->name = has_kind ? slash + 1 : argument;
     if (!isalnum((unsigned char)self->name[0]) || strchr(self->name, '/') != NULL) {
-        return failure_add(release->failure, OUTCOME_BAD_USAGE, "'%s' is no name of a Deployment",
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "'%s' is not a valid Deployment name",
                            UTF8_SHORT_TEXT(argument));
     }
 

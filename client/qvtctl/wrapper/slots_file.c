@@ -100,7 +100,7 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
     const size_t size = strlen(path) + sizeof ".4294967295";
     struct stat found;
     if (stat(path, &found) == 0 && !S_ISREG(found.st_mode)) {
-        report_notice("--slots-file: %s is no file", path);
+        report_notice("--slots-file: %s is not a regular file", path);
         return false;
     }
 

@@ -162,12 +162,12 @@ class Package(unittest.TestCase):
         for version in ("two", "01.2.3"):
             done, _ = self.build(version=version)
             self.assertNotEqual(0, done.returncode)
-            self.assertIn(f'"{version}" is no version', " ".join(done.stderr.split()))
+            self.assertIn(f'"{version}" is not a valid version', " ".join(done.stderr.split()))
 
     def test_unknown_argument_ends_the_configuration(self):
         done, _ = self.build(archives="ARCHIVE orders")
         self.assertNotEqual(0, done.returncode)
-        self.assertIn('"ARCHIVE;orders" is no argument of it', " ".join(done.stderr.split()))
+        self.assertIn('"ARCHIVE;orders" is not a valid argument', " ".join(done.stderr.split()))
 
 
 if __name__ == "__main__":

@@ -77,7 +77,7 @@ scenes({
       await see(dialog.getByRole('alert'), 'two');
       await dialog.getByLabel('New version').fill('2.1.0');
       await dialog.getByLabel('Steps').fill('half');
-      await see(dialog, '"half" is no step');
+      await see(dialog, '"half" is not a valid step');
       await dialog.getByLabel('Steps').fill('2.5%:1h, 50 %:30m:approval,100%');
       for (const option of ['Roll back a bad', 'Let each step wait', 'Start even if']) await dialog.getByLabel(option).check();
       await inspect(page, 'start-canary');

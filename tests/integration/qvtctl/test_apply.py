@@ -163,7 +163,7 @@ class Files(ApplyCase):
             (USAGE, laughs, ":4: .*aliases"),
             (USAGE, f"x-a: &a {'a' * 100000}\npolicies: [{'{range: *a},' * 100}]", ":2: .*8 MiB.*aliases"),
             (REFUSED, EXAMPLE + "  - actorType: OrderActor", ':9: .*"OrderActor" is given twice'),
-            (REFUSED, EXAMPLE + "    range: newest", ':9: .*"newest" is no range'),
+            (REFUSED, EXAMPLE + "    range: newest", ':9: .*"newest" is not a valid range'),
             (REFUSED, "policies:\n- rollout:\n    steps:\n    - 5%\n    - 1%\n    - 100%", ":5: "),
         ):
             with self.subTest(expected):

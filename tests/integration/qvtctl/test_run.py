@@ -56,7 +56,7 @@ class Start(RunTestCase):
             ([*self.words("--cluster", "a b"), *program], "--cluster"),
             ([*self.words("--slots-file", str(self.file("slots"))), *program], "--slots-file needs --homed"),
             ([*self.words("--homed", "--slots-file", str(self.file("no/slots"))), *program], "cannot write"),
-            ([*self.words("--homed", "--slots-file", self.folder), *program], "is no file"),
+            ([*self.words("--homed", "--slots-file", self.folder), *program], "is not a regular file"),
             ([*self.words("--homed", "--give", "true"), *program], "--give and --take need each other"),
             ([*self.words("--give", "true", "--take", "true"), *program], "--give and --take need --homed"),
             ([*self.words("--stop-signal", "STOP"), *program], "--stop-signal is TERM"),

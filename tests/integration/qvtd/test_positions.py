@@ -62,7 +62,7 @@ class TestPositions(harness.TestCase):
         for path in ("/v1/status?minPosition.text=12", "/v1/watch?resumeAfter.text=12"):
             answer = server.curl("GET", path)
             self.assertEqual(400, answer.status)
-            self.assertIn('"12" is no position such as', answer.json["message"])
+            self.assertIn('"12" is not a valid position', answer.json["message"])
 
 
 if __name__ == "__main__":

@@ -289,7 +289,7 @@ class Files(SnapshotTestCase):
         self.expect_refusal(self.content + b"x", "goes on behind its end")
 
     def test_another_file_is_refused(self):
-        self.expect_refusal(harness.QVTCTL.read_bytes()[:5000], "is no snapshot")
+        self.expect_refusal(harness.QVTCTL.read_bytes()[:5000], "is not a valid snapshot")
 
     def test_a_file_of_a_newer_version_is_refused(self):
         self.expect_refusal(self.content.replace(b"qvt-snapshot 1 ", b"qvt-snapshot 2 ", 1), "has format 2")
