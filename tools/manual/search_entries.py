@@ -7,6 +7,7 @@ from manual.pages import DOCS, Document, plain_text
 from markdown_it.token import Token
 
 TROUBLESHOOTING = DOCS / "troubleshooting.md"
+SYMPTOM_WORDS = Path(__file__).with_name("symptom_words.txt")
 HEADING_TOKENS = 3  # its start, its text and its end
 
 
@@ -64,3 +65,19 @@ def make_entries(document: Document, url: str, documents: dict[Path, Document]) 
                 "related": list(linked_texts(document, row, documents)),
                 "isSymptom": True,
             }
+
+
+def add_symptom_words(entries: list[dict]) -> list[str]:
+    """Adds the words of symptom_words.txt to the symptoms. Returns an error for each line that fits none, or several."""
+    faults = []
+    for number, line in enumerate(SYMPTOM_WORDS.read_text().splitlines(), start=1):
+        if not line or line.startswith("#"):
+            continue
+
+        start, _, words = line.partition(" | ")
+        matches = [entry for entry in entries if entry["isSymptom"] and entry["title"].startswith(start)]
+        if len(matches) == 1:
+            matches[0]["otherWords"] = words
+        else:
+            faults.append(f'{SYMPTOM_WORDS.name}:{number}: {len(matches)} symptoms begin with "{start}", but one must')
+    return faults

@@ -157,7 +157,7 @@ test('the served manual', async parent => {
   await parent.test('no request leaves the server or fails', () => assert.deepEqual(faults, []));
 });
 
-test('a broken link, a wrong anchor and an unlisted page fail the build', async () => {
+test('a broken link, a wrong anchor, an unlisted page and a missing symptom fail the build', async () => {
   const root = temporaryFolder();
   for (const name of ['dev', 'tools']) cpSync(join(ROOT, name), join(root, name), { recursive: true });
   mkdirSync(join(root, 'docs'));
@@ -172,4 +172,5 @@ test('a broken link, a wrong anchor and an unlisted page fail the build', async 
     'README.md: #nowhere names no section',
     'unlisted.md: the index does not list this page',
   ]);
+  assert.match(stderr, /symptom_words.txt:\d+: 0 symptoms begin with "A token is refused"/);
 });

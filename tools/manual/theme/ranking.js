@@ -9,6 +9,7 @@ import { SYNONYMS } from './synonyms.js';
  * @property {string} title
  * @property {string[]} texts
  * @property {string[]} related texts that help to find a symptom, but are not shown
+ * @property {string} [otherWords] how else users describe the symptom
  * @property {boolean} isSymptom
  */
 
@@ -16,6 +17,10 @@ const TITLE_WEIGHT = 2.5;
 const RELATED_WEIGHT = 0.6;
 const SYNONYM_WEIGHT = 0.7;
 const MAX_TERMS = 40;
+
+/** The parameters b and k1 of BM25. Both are low, because a good answer may be long, and may name a term only once. */
+const LENGTH_PENALTY = 0.3;
+const REPETITION_GAIN = 0.5;
 
 /** For queries of one, two and more words. One word mostly names a subject, and a sentence describes a symptom. */
 const SYMPTOM_WEIGHTS = [1, 1.4, 2];
@@ -58,12 +63,15 @@ export class Ranking {
   /** @param {Entry[]} entries */
   constructor(entries) {
     const builder = new lunr.Builder();
+    builder.b(LENGTH_PENALTY);
+    builder.k1(REPETITION_GAIN);
     builder.field('title', { boost: TITLE_WEIGHT });
     builder.field('text');
     builder.field('related', { boost: RELATED_WEIGHT });
-    for (const [id, { title, place, texts, related }] of entries.entries()) {
+
+    for (const [id, { title, otherWords = '', place, texts, related }] of entries.entries()) {
       const text = [place, ...texts].flatMap(termsOf);
-      builder.add({ id, title: termsOf(title), text, related: related.flatMap(termsOf) });
+      builder.add({ id, title: [title, otherWords].flatMap(termsOf), text, related: related.flatMap(termsOf) });
     }
 
     this.entries = entries;
