@@ -269,8 +269,8 @@ const struct command command_silo_can_stop = {
     .takes_more = true,
     .summary = "Say whether silos may stop, and who would miss them",
     .details =
-        "Asks every query of the last 10 minutes again, as if these silos were dead. Each row is a query: "
-        "SILOS\nanswered it, and LEFT would remain.\n"
+        "Asks the queries of all callers again, even of idle ones, as if these silos were dead. Each row is\n"
+        "a query: SILOS answered it, and LEFT would remain.\n"
         "  SAFE      exit code 0   everybody keeps enough silos\n"
         "  DEGRADED  exit code 10  some callers keep fewer than the policy's min_ready, or nobody was seen to ask "
         "yet;\n"

@@ -1,5 +1,5 @@
-/* May these silos stop? Asks every query of the last 10 minutes again, as if they were dead, and looks where the
- * actors of each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
+/* May these silos stop? Asks the queries of all callers again, as if they were dead, and looks where the actors
+ * of each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 #define QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the commands of the README and of the manual. docs/internals/testing.md says which tests run the other pages."""
+"""Runs the commands of the README and of the manual. tests/README.md says which tests run the other pages."""
 
 import os
 import re
