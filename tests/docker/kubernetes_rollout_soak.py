@@ -250,7 +250,7 @@ class PausedWithOneExtraPod(LongCase):
         finally:
             self.server.process.send_signal(signal.SIGCONT)
         self.assertEqual(self.kubelet.count(), self.pods_at(0.5))
-        self.shell(command("qvtctl rollout rollback"))
+        self.shell(command("qvtctl rollout rollback orders(?! --version)"))
         self.kubelet.probe_all()
         self.assertEqual(self.kubelet.count(), {OLD_READY: 6, NEW_HELD: 5})
         self.assertEqual(self.share(lambda pod: pod.tag == NEW), 0)
