@@ -14,11 +14,14 @@ import collections
 import contextlib
 import re
 
+from imports import harness, until
 from programs import RELEASE_PATIENCE_S
 from random_stage import TYPES, RandomStage
 from stage import ENOUGH_CALLS, REFUSED, ROLLED_BACK
 
 MISSING_VERSION = re.compile(r'asks? for "(\w+)" ([\d.]+), which no silo can serve')
+SILENT_BESIDE_A_NEEDED_BUILD = re.compile("will stay after the rollout.*is silent at build", re.DOTALL)
+FINDS_COUNT_S = 600
 
 # A build calls at most two types. The release of the second may stop the version that the first release has brought back.
 MAX_REFUSALS = 3
@@ -52,7 +55,7 @@ class Operator(RandomStage):
         release = self.begin_release(build.service, build.name, *flags)
         if meanwhile:
             meanwhile()
-        code = release.wait(RELEASE_PATIENCE_S)
+        code = self.wait_for(release)
         self.note_result(" ".join(["release", str(build), *flags]), code, release.output)
 
         if build is self.broken_build:
@@ -66,6 +69,16 @@ class Operator(RandomStage):
         if code != ROLLED_BACK or f"warning: build {build.name} keeps running" not in release.output:
             self.check_calls()
         return code, release.output
+
+    def wait_for(self, release):
+        """Returns the exit code.
+
+        After a revert, the callers of the new version may be idle while an old build serves the busy ones. The rollout
+        then waits for answers until the earlier finds of the idle callers no longer count.
+        """
+        until(lambda: not release.runs() or SILENT_BESIDE_A_NEEDED_BUILD.search(release.output), RELEASE_PATIENCE_S,
+              f"the end of {release.name}")
+        return release.wait(FINDS_COUNT_S + harness.PATIENCE_S)
 
     def go_back_to(self, build):
         """Releases an earlier build. If qvtctl names a missing version, the operator releases that version first."""
