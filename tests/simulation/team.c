@@ -19,7 +19,7 @@ enum {
     DRAIN_MS = 20000
 };
 
-/* After the faults, a team rolls an unreachable build back if no tracker has stopped it in this time. */
+/* After the faults, a team rolls a build back if its rollout may have needed an operator for this time. */
 #define PATIENCE_US (REACH_JUDGE_STOP_US + INT64_C(20000000))
 
 static int64_t now(const struct team *team)
@@ -287,7 +287,7 @@ static void follow_release(struct team *team, const service_message *service)
     }
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         control(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
-    } else if (team->world->has_senders && now(team) - team->reached_us > PATIENCE_US) {
+    } else if (now(team) - team->stuck_since_us > PATIENCE_US) {
         control(team, rollout, ACTION(ROLL_BACK));
     } else if (team_standing(service, team->deployment.minor) == STANDING_REJECTED) {
         team_deploy(team, team_current(service));
@@ -351,10 +351,13 @@ static void update_reach(struct team *team, const rollout_message *rollout)
             team->is_unreachable[build] = true;
         }
     }
+}
 
-    if (!team->world->calm || rollout == NULL || !team->is_unreachable[target_of(rollout)]) {
-        team->reached_us = now(team);
-    }
+/* Trackers may wait for an operator if the target is unreachable, or if it fails just as the current build does. */
+static bool may_need_operator(const struct team *team, const rollout_message *rollout)
+{
+    const unsigned target = target_of(rollout), current = ask_build_number(rollout->from_build->build_id);
+    return team->is_unreachable[target] || (team->shows_flaw[target] && team->shows_flaw[current]);
 }
 
 static void run_turn(struct event *event)
@@ -371,6 +374,10 @@ static void run_turn(struct event *event)
         reach_judge_turn(&team->world->reach, team);
     } else {
         serve_calls(team);
+    }
+
+    if (!team->world->calm || rollout == NULL || !may_need_operator(team, rollout)) {
+        team->stuck_since_us = now(team);
     }
 
     if (team->world->has_services) {

@@ -31,13 +31,13 @@ struct team {
     bool rolls_back; /* after a finding; else the rollout freezes */
     bool keeps_current;
     bool has_started_by_hand;
-    struct call *call;     /* NULL: none is under way */
-    int64_t acts_us;       /* it does nothing before */
-    int64_t deploys_us;    /* its next release; INT64_MAX: the standby does not have the service yet */
-    int64_t waits_us;      /* since when its build has been without a rollout that it needs */
-    int64_t reached_us;    /* when it last had no unreachable target, or faults still went on */
-    int64_t applied_us;    /* when it last changed the image */
-    bool is_applied_again; /* that change was an undo, or came before the last release was over */
+    struct call *call;      /* NULL: none is under way */
+    int64_t acts_us;        /* it does nothing before */
+    int64_t deploys_us;     /* its next release; INT64_MAX: the standby does not have the service yet */
+    int64_t waits_us;       /* since when its build has been without a rollout that it needs */
+    int64_t stuck_since_us; /* since when the rollout may need an operator; now, if it does not */
+    int64_t applied_us;     /* when it last changed the image */
+    bool is_applied_again;  /* that change was an undo, or came before the last release was over */
     struct event turn;
 };
 
