@@ -68,128 +68,138 @@ static qvt_status read_one(qvt_slice message, const pb_msgdesc_t *type, void *re
 }
 
 qvt_status golden_v1_library_client_find(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                         const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
-                                         const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[0], golden_v1_FindRequest_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[0], golden_v1_FindRequest_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_find(qvt_slice message, golden_v1_Tree *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_find(qvt_slice message,
+    golden_v1_Tree *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Tree_fields, response, error, "golden.v1.Tree");
 }
 
 qvt_status golden_v1_library_client_put_leaf(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                             const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
-                                             const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[1], golden_v1_FindRequest_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[1], golden_v1_FindRequest_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_put_leaf(qvt_slice message, google_protobuf_Empty *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_put_leaf(qvt_slice message,
+    google_protobuf_Empty *response, qvt_error *error)
 {
     return read_one(message, google_protobuf_Empty_fields, response, error, "google.protobuf.Empty");
 }
 
 qvt_status golden_v1_library_client_make(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                         const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
-                                         const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_FindRequest *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[2], golden_v1_FindRequest_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[2], golden_v1_FindRequest_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_make(qvt_slice message, golden_v1_Nothing *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_make(qvt_slice message,
+    golden_v1_Nothing *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Nothing_fields, response, error, "golden.v1.Nothing");
 }
 
 qvt_status golden_v1_library_client_unbound(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                            const golden_v1_Nothing *request, const qvt_rpc_call_options *options,
-                                            const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_Nothing *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[3], golden_v1_Nothing_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[3], golden_v1_Nothing_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_unbound(qvt_slice message, golden_v1_Nothing *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_unbound(qvt_slice message,
+    golden_v1_Nothing *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Nothing_fields, response, error, "golden.v1.Nothing");
 }
 
 qvt_status golden_v1_library_client_collect(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                            const qvt_rpc_call_options *options,
-                                            const qvt_rpc_client_callbacks *callbacks, void *data)
+    const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
     return qvt_rpc_client_call_start(out, channel, &golden_v1_library_methods[4], options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_send_collect(qvt_rpc_client_call *call, const golden_v1_Scalars *request)
+qvt_status golden_v1_library_client_send_collect(qvt_rpc_client_call *call,
+    const golden_v1_Scalars *request)
 {
     return send_one(call, golden_v1_Scalars_fields, request);
 }
 
-qvt_status golden_v1_library_client_read_collect(qvt_slice message, golden_v1_Lists *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_collect(qvt_slice message,
+    golden_v1_Lists *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Lists_fields, response, error, "golden.v1.Lists");
 }
 
 qvt_status golden_v1_library_client_spread(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                           const golden_v1_Lists *request, const qvt_rpc_call_options *options,
-                                           const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_Lists *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[5], golden_v1_Lists_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[5], golden_v1_Lists_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_spread(qvt_slice message, golden_v1_Scalars *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_spread(qvt_slice message,
+    golden_v1_Scalars *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Scalars_fields, response, error, "golden.v1.Scalars");
 }
 
 qvt_status golden_v1_library_client_talk(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                         const qvt_rpc_call_options *options, const qvt_rpc_client_callbacks *callbacks,
-                                         void *data)
+    const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
     return qvt_rpc_client_call_start(out, channel, &golden_v1_library_methods[6], options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_send_talk(qvt_rpc_client_call *call, const golden_v1_Choice *request)
+qvt_status golden_v1_library_client_send_talk(qvt_rpc_client_call *call,
+    const golden_v1_Choice *request)
 {
     return send_one(call, golden_v1_Choice_fields, request);
 }
 
-qvt_status golden_v1_library_client_read_talk(qvt_slice message, golden_v1_Choice *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_talk(qvt_slice message,
+    golden_v1_Choice *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Choice_fields, response, error, "golden.v1.Choice");
 }
 
 qvt_status golden_v1_library_client_continue(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                             const golden_v1_Nothing *request, const qvt_rpc_call_options *options,
-                                             const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_Nothing *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[7], golden_v1_Nothing_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[7], golden_v1_Nothing_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_continue(qvt_slice message, golden_v1_Nothing *response, qvt_error *error)
+qvt_status golden_v1_library_client_read_continue(qvt_slice message,
+    golden_v1_Nothing *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Nothing_fields, response, error, "golden.v1.Nothing");
 }
 
 qvt_status golden_v1_library_client_collect_on_message(qvt_rpc_client_call **out, qvt_rpc_channel *channel,
-                                                       const golden_v1_Nothing *request,
-                                                       const qvt_rpc_call_options *options,
-                                                       const qvt_rpc_client_callbacks *callbacks, void *data)
+    const golden_v1_Nothing *request, const qvt_rpc_call_options *options,
+    const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    return start(out, channel, &golden_v1_library_methods[8], golden_v1_Nothing_fields, request, options, callbacks,
-                 data);
+    return start(out, channel, &golden_v1_library_methods[8], golden_v1_Nothing_fields,
+        request, options, callbacks, data);
 }
 
-qvt_status golden_v1_library_client_read_collect_on_message(qvt_slice message, golden_v1_Nothing *response,
-                                                            qvt_error *error)
+qvt_status golden_v1_library_client_read_collect_on_message(qvt_slice message,
+    golden_v1_Nothing *response, qvt_error *error)
 {
     return read_one(message, golden_v1_Nothing_fields, response, error, "golden.v1.Nothing");
 }
+
