@@ -130,7 +130,11 @@ class UserProject:
         """Starts all services, and points ./qvtctl at the tracker."""
         self.compose("up -d")
         self.environment["QVT_ENDPOINTS"] = self.compose("port qvt-tracker 7070")
-        self.shell("./qvtctl status --timeout 60s")
+        self.await_tracker()
+
+    def await_tracker(self):
+        """Compose returns before the tracker listens, and most commands of qvtctl fail at once until then."""
+        until(lambda: self.shell("./qvtctl health", None) == "SERVING", "the tracker serves")
 
     def remove(self):
         if (self.folder / "compose.yaml").exists():

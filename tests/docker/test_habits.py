@@ -153,6 +153,7 @@ class Habits(unittest.TestCase):
         for services in "shop", "":
             self.shop.compose(f"restart {services}")
             self.shop.wait_for(self.version)
+        self.shop.await_tracker()
         self.assertEqual(before, self.shop.containers())
 
     def test_down_removes_everything_and_up_brings_the_site_back(self):
@@ -162,6 +163,7 @@ class Habits(unittest.TestCase):
 
         self.shop.compose("up -d")
         self.shop.wait_for(self.version)
+        self.shop.await_tracker()
         self.assertIn("approval", self.shop.shell("./qvtctl policy get shop"))
 
     def test_depends_on_orders_the_starts_and_the_database_keeps_running(self):
