@@ -160,10 +160,12 @@ static bool is_drained_by_release(const struct silo *silo)
 }
 
 /* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer.
- * After a release's drain, it runs until that release stops it. */
+ * After a release's drain, it runs until that release stops it, and reports that it is empty even after a timeout. */
 static void follow_drain(struct silo *silo, int phase)
 {
-    bool empties = phase == DRAIN_PHASE_UNREACHABLE || phase == DRAIN_PHASE_EMPTYING;
+    const bool is_late = phase == DRAIN_PHASE_TIMED_OUT && is_drained_by_release(silo);
+    const bool empties = phase == DRAIN_PHASE_UNREACHABLE || phase == DRAIN_PHASE_EMPTYING || is_late;
+
     if ((phase == DRAIN_PHASE_EMPTY || phase == DRAIN_PHASE_TIMED_OUT) && !silo->writing &&
         !is_drained_by_release(silo)) {
         silo_leave(silo);
