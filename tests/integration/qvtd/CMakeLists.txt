@@ -1,5 +1,5 @@
 set(suites
-    audit bad_input certificates change_log complaints configuration conflicts contents drains durability expiry finds
+    audit bad_input certificates change_log configuration conflicts contents drains durability expiry finds
     gone_callers grpc health_check homes host http identity last_answer limits lists operations origins positions records reload
     rollouts routes secrets service_manager service_records side_effects small_upgrades standstill stop_check stopping tls traffic trouble tls_keys typed_input
     silo_warnings waits watch watch_resume whole_answers writes)
@@ -15,6 +15,11 @@ foreach(suite IN ITEMS program seed_curl seed_grpcio)
         NEEDS qvtd
         LABELS integration quick)
 endforeach()
+
+# LossOfData must act in the 3.5 s for which a tracker holds steps after a loss. A busy CI run could miss that time.
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_complaints.py")
+qvt_script_test(integration_qvtd_complaints COMMAND ${run} --except LossOfData LABELS integration)
+qvt_script_test(integration_qvtd_complaints_loss COMMAND ${run} LossOfData LABELS integration soak)
 
 qvt_script_test(integration_qvtd_growth
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_growth.py"

@@ -24,12 +24,11 @@ CREDENTIALS = {
     "other-team": ["--role=silo", "--silos=*"],
     "other-proxy": ["--role=proxy", "--types=marker"],
 }
-ANSWERS, TIME = "ROLLOUT_WAIT_ANSWERS", "ROLLOUT_WAIT_TIME"
+ANSWERS, REPORTS, TIME = "ROLLOUT_WAIT_ANSWERS", "ROLLOUT_WAIT_REPORTS", "ROLLOUT_WAIT_TIME"
 
 
-class Complaints(redis_harness.TestCase):
-    def begin(self, on_redis=False):
-        """With Redis, the callers have a tracker of their own."""
+class ComplaintCase(redis_harness.TestCase):
+    def begin(self, store="memory", has_callers_tracker=False):
         made = {}
         for name, flags in CREDENTIALS.items():
             done = harness.qvtctl("token", "new", f"--name={name}", *flags, "-o", "json", check=True, timeout_s=None)
@@ -39,9 +38,8 @@ class Complaints(redis_harness.TestCase):
         Path(self.folder, "credentials").write_text("".join(each["line"] + "\n" for each in made.values()))
 
         flags = (harness.LONG_LEASES, f"--auth-file={self.folder}/credentials")
-        store = self.use(redis_harness.RedisServer()).url if on_redis else "memory"
         self.server = self.serve(*flags, store=store)
-        self.callers_server = self.serve(*flags, store=store) if on_redis else self.server
+        self.callers_server = self.serve(*flags, store=store) if has_callers_tracker else self.server
         self.incarnations, self.markers = {}, itertools.count()
 
     def ask(self, method, path, body=None, who="admin"):
@@ -92,8 +90,10 @@ class Complaints(redis_harness.TestCase):
             counts=[pb.DemandCount(actor_type="marker", version="1.0.0", caller=marker, finds=1)]))
         until(lambda: marker in str(self.ask("GET", "versions?actorType=marker")))
 
+
+class Complaints(ComplaintCase):
     def test_only_callers_who_could_report_failed_calls_stop_a_rollout(self):
-        self.begin(on_redis=True)
+        self.begin(self.use(redis_harness.RedisServer()).url, has_callers_tracker=True)
         untrusted = ("reader", "other-team", "other-proxy")
         callers = (*untrusted, "admin", "team", "proxy")
         for who in callers:
@@ -174,6 +174,39 @@ class Complaints(redis_harness.TestCase):
         self.assertEqual("COMPLETED", self.state("advanced"))
         self.serve_calls("answered", "new", "1.1.0")
         until(lambda: self.state("answered") == "COMPLETED")
+
+
+class LossOfData(ComplaintCase):
+    def schedule(self, silo_id, scheduling):
+        self.ask("PATCH", f"silos/{silo_id}", {"silo": {"scheduling": f"SCHEDULING_{scheduling}"}})
+
+    def test_a_complaint_stays_open_if_a_loss_briefly_leaves_the_target_without_silos(self):
+        redis = self.use(redis_harness.RedisServer())
+        self.begin(redis.url)
+        self.open_rollout("a")
+        new_silos = ("a-new-1", "a-new-2", "a-new-3")
+        for silo_id in new_silos:
+            self.schedule(silo_id, "CORDONED")
+        redis.cli("SAVE")
+
+        for silo_id in new_silos:
+            self.schedule(silo_id, "SCHEDULABLE")
+        until(lambda: self.wait("a") == TIME)
+        self.report(["a-new-1"])
+        until(lambda: self.wait("a") == ANSWERS)
+
+        redis.restart()
+        until(lambda: "history lost" in self.server.log())
+        self.assertEqual(REPORTS, self.wait("a"))
+        for silo_id in new_silos:
+            self.schedule(silo_id, "SCHEDULABLE")
+
+        def send_heartbeats():
+            for silo_id in new_silos:
+                self.ask("POST", f"silos/{silo_id}/heartbeat", {})
+
+        until(lambda: send_heartbeats() or self.wait("a") != REPORTS)
+        self.assertEqual(ANSWERS, self.wait("a"))
 
 
 if __name__ == "__main__":
