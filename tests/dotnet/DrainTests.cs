@@ -36,7 +36,12 @@ public sealed class DrainTests : SiloTest
         TestSilo a = await Start("a", configure: options => options.MoveTimeout = TimeSpan.FromSeconds(5));
         TestSilo b = await Start("b");
         await a.Ask("local", ["throws", "hangs", "moves"]);
-        await b.Ask("local", ["throws"]); // b now has an address that will be out of date
+
+        // b gets an address that will be out of date. Just after b has joined, Orleans' default directory may miss the
+        // grain. The cordon keeps b from activating the grain a second time.
+        await Operate("silo cordon b");
+        Assert.Equal(("a", 2), await b.Grain("local", "throws").Ask());
+        await Operate("silo uncordon b");
 
         a.Script.OnDeactivate = key =>
             key switch
