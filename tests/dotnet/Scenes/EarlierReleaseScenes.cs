@@ -12,6 +12,11 @@ public sealed class EarlierReleaseScenes060(Release060 earlier, ITestOutputHelpe
     : EarlierReleaseScenes(earlier, output),
         IClassFixture<Release060>;
 
+[Trait("Length", "soak"), Collection("alone")]
+public sealed class EarlierReleaseScenes070(Release070 earlier, ITestOutputHelper output)
+    : EarlierReleaseScenes(earlier, output),
+        IClassFixture<Release070>;
+
 /// <summary>
 /// Today's package works with the tracker of an earlier release, and beside silos with the package of that release.
 /// </summary>

@@ -1,0 +1,55 @@
+#!/usr/bin/python3
+"""Programs, libraries and data of commit 1068592, which is 0.7.0, beside those of today."""
+
+import since_59506a1
+from every_release import Data, Libraries, Trackers
+from releases import Case, RedisServer, build_release, harness, register_build, until
+
+BEFORE = build_release("1068592")
+
+
+class Release(Case, Trackers, Data, Libraries, since_59506a1.Services):
+    before = BEFORE
+    has_picks = True
+
+
+class SavedCallers(Case):
+    before = BEFORE
+
+    def run_tracker_with_caller(self, build, store, caller):
+        server = self.run_tracker(build, store)
+        register_build(server, "silo-0", "a")
+        self.assertEqual(200, server.curl("GET", f"/v1/actor-types/Order/compatible-silos?caller={caller}").status)
+        return server
+
+    def expect_caller(self, server, caller):
+        until(lambda: caller in server.curl("GET", "/v1/versions").body, what=f"the saved caller {caller}")
+
+    def test_either_release_reads_the_callers_that_the_other_saved_in_sqlite(self):
+        for number, (writer, reader) in enumerate(self.both_ways):
+            with self.subTest(writer=writer):
+                store = f"sqlite:{self.folder}/{number}.db"
+                self.assertEqual(0, self.run_tracker_with_caller(writer, store, "billing").stop())
+
+                self.expect_caller(self.run_tracker(reader, store), "billing")
+
+    def test_either_release_reads_the_callers_that_the_other_saved_in_redis(self):
+        saved = "{qvt:default}:soft:saved"
+        for writer, reader in self.both_ways:
+            with self.subTest(writer=writer):
+                redis = self.enterContext(RedisServer())
+                server = self.run_tracker_with_caller(writer, redis.url, "silo-0")
+                until(lambda: redis.cli("EXISTS", saved) == "1", what="the save of the callers")
+                server.kill()
+
+                # The reader must not learn of the caller from the counts that trackers exchange.
+                redis.cli("DEL", *(set(redis.cli("KEYS", "{qvt:default}:soft*").split()) - {saved}))
+                self.expect_caller(self.run_tracker(reader, redis.url), "silo-0")
+
+
+class SharedVotes(Case, since_59506a1.Votes):
+    before = BEFORE
+
+
+if __name__ == "__main__":
+    harness.main()
