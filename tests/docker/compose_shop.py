@@ -9,7 +9,7 @@ import uuid
 from imports import harness
 import manual
 from harness import until
-from project import PATIENCE_S, ROOT, TAG, UserProject
+from project import ANY_LATENCY, PATIENCE_S, ROOT, TAG, UserProject
 
 PAGE = manual.read("tasks/compose.md")
 VISITORS = 3
@@ -33,7 +33,7 @@ class Shop(UserProject):
     def localize(self, text):
         """Gives the page this test's project, images and port, and a shorter last step."""
         for old, new in (("shop:1", f"{self.name}:1"), ("shop:2", f"{self.name}:2"), (":latest", f":{TAG}"),
-                         ("localhost:8000", "8000"), ("8000", self.address), ("100%:30s", "100%:1s"),
+                         ("localhost:8000", "8000"), ("8000", self.address), ("100%:30s", f"100%:1s {ANY_LATENCY}"),
                          ("myproject", self.name)):
             text = text.replace(old, new)
         return text

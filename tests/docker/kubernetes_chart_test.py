@@ -228,7 +228,7 @@ class Releases(harness.TestCase):
         self.assertNotRegex(" ".join(args), "/(etc|var/lib)/qvt", "a path outside the volumes")
         sources = {variable["name"]: variable["valueFrom"]["secretKeyRef"] for variable in container.get("env", [])}
         variables = {name: self.secret(key["name"])[key["key"]] for name, key in sources.items()}
-        tracker = self.serve(*args, store=None, environment=variables)
+        tracker = self.serve(*args, store=None, environment=variables, long_leases=False)
         for kind in ("readinessProbe", "livenessProbe"):
             probe = container[kind]["httpGet"]
             self.assertIn({"name": probe["port"], "containerPort": 7080, "protocol": "TCP"}, container["ports"])

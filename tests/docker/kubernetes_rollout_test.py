@@ -41,7 +41,7 @@ class Manifests(harness.TestCase):
             Path(self.folder, name).write_text(manual.block(page, "yaml", f"# {name}"))
         install = manual.block(page, "sh", "helm install").replace("kubernetes/chart", str(harness.ROOT / "kubernetes/chart"))
         apply = manual.block(page, "sh", "kubectl apply").splitlines()[0]
-        kubelet = Kubelet(kubernetes_case.plane, self.folder, self.serve())
+        kubelet = Kubelet(kubernetes_case.plane, self.folder, self.serve(long_leases=False))
         kubelet.starts_pods = False
         kubelet.shell(f"{install}{apply} --validate=strict\nkubectl get service/qvtd-stable statefulset/qvtd")
 

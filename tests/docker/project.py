@@ -16,6 +16,8 @@ VERSION = os.environ["QVT_VERSION"]
 BASE = os.environ["QVT_BASE"]
 STORE_NET = "172.16.79"  # Docker gives 172.17 to 172.31 to the networks of other tests
 PATIENCE_S = 180
+# For the policies of tests. On a busy machine, the guard could otherwise stop a good build because it is slower.
+ANY_LATENCY = "--tolerate-latency 10s"
 
 
 def run(*command, check=True, **more):
@@ -48,7 +50,11 @@ class Project:
         return run(*COMPOSE, "-p", self.name, *files, *words, env=self.environment, **more)
 
     def up(self):
+        """Returns when all trackers answer. Compose itself returns as soon as their containers have started."""
         self.compose("up", "-d", "--no-build")
+        for service in self.compose("ps", "--services").stdout.split():
+            if service.startswith("qvtd"):
+                until(lambda: self.health(service) == "healthy", f"a healthy {service}")
 
     def down(self):
         self.containers.clear()

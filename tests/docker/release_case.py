@@ -14,7 +14,7 @@ from pathlib import Path
 
 import imports  # noqa: F401
 from harness import until
-from project import COMPOSE, PATIENCE_S, ROOT, TAG, UserProject, docker, inspect, run
+from project import ANY_LATENCY, COMPOSE, PATIENCE_S, ROOT, TAG, UserProject, docker, inspect, run
 
 NAME = f"qvt-test-{os.getpid()}"
 ADD_PINS = (("--cookie visitor", "--cookie visitor --pin"), ("stop_grace_period: 150s", "stop_grace_period: 31m"),
@@ -148,7 +148,7 @@ class Release(unittest.TestCase):
             self.addCleanup(docker, "rmi", "-f", f"{NAME}:{version}")
         page = (ROOT / "docs/tasks/compose-without-agent.md").read_text()
         for old, new in ((r"shop:(\d)", rf"{NAME}:\1"), (":latest", f":{TAG}"), (r"127.0.0.1:\d+:", "127.0.0.1::"),
-                         ("docker compose", " ".join(COMPOSE)), ("30s,100%:10s", "4s,100%:1s"),
+                         ("docker compose", " ".join(COMPOSE)), ("30s,100%:10s", f"4s,100%:1s {ANY_LATENCY}"),
                          ("--insecure", "--insecure --cache-ttl 1s"), *ADD_PINS):
             page, count = re.subn(old, new, page)
             self.assertGreater(count, 0, f"the page lacks {old}")
@@ -210,7 +210,7 @@ class WithAgent(unittest.TestCase):
 
     def start(self, steps="100%:1s"):
         self.project.up()
-        self.project.shell(f"./qvtctl policy set shop --steps {steps}")
+        self.project.shell(f"./qvtctl policy set shop --steps {steps} {ANY_LATENCY}")
         self.proxy = self.project.compose("port qvt-proxy 8080")
         self.await_version("1")
         self.take_events()

@@ -9,7 +9,7 @@ import imports  # noqa: F401
 import manual
 import project
 from harness import until
-from project import BASE, PATIENCE_S, TAG, docker
+from project import ANY_LATENCY, BASE, PATIENCE_S, TAG, docker
 
 PAGE = manual.read("tasks/compose-silos.md")
 RELEASE = "./qvtctl release compose orders"
@@ -59,7 +59,7 @@ class Recipe(manual.Reader):
         """The ports inside of containers stay as they are."""
         for old, new in (("docker compose", self.compose), ("docker build", "docker build -q --build-arg http_proxy"),
                          (r"orders:(?=[\d$])", f"{self.name}:"), (":latest", f":{TAG}"), ("debian:bookworm-slim", BASE),
-                         ("redis:7", f"qvt-redis:{TAG}")):
+                         ("redis:7", f"qvt-redis:{TAG}"), ("--steps", f"{ANY_LATENCY} --steps")):
             text = re.sub(old, new, text)
         return re.sub(r"(?<=127\.0\.0\.1:|localhost:)70[78]0\b", lambda port: self.free_port(port[0]), text)
 

@@ -64,8 +64,6 @@ class HighAvailability(project.TestCase):
             self.assertEqual("SILO_STATUS_ACTIVE", self.silo(trackers[0], silo_id)["status"])
 
     def test_1_comes_up_with_both_example_silos(self):
-        for tracker in TRACKERS:
-            until(lambda: self.project.health(tracker) == "healthy", f"a healthy {tracker}")
         until(lambda: self.silos("qvtd-1", "HelloActor") == ["hello-1", "hello-2"], "both silos")
         self.assertEqual(["hello-1"], self.silos("qvtd-2", "HelloActor", "--version", "1.0.0", "--linearizable"))
         self.assertEqual(["hello-2"], self.silos("qvtd-3", "HelloActor", "--version", "1.1.0", "--linearizable"))

@@ -13,7 +13,7 @@ IDS = ["order-1", "order-2", "Zoë", "a b%41", *map(str, range(20))]
 
 def expect_routing(case: harness.TestCase, command: list[Any], **options: Any) -> None:
     pb = harness.messages()
-    server = case.serve(harness.LONG_LEASES)
+    server = case.serve()
     process = subprocess.Popen([*command, server.url(""), TYPE, *IDS], stdout=subprocess.PIPE, **options)
     with harness.LineStream(process) as lines:
         case.assertEqual(" ".join(f"{each}=none" for each in IDS), lines.read_line())

@@ -17,9 +17,9 @@ import harness
 PROGRAM = shutil.which("haproxy") or "/usr/sbin/haproxy"
 
 
-def is_open(port: int) -> bool:
+def is_open(port: int, host: str = "127.0.0.1") -> bool:
     with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+        return probe.connect_ex((host, port)) == 0
 
 
 class Service(http.server.ThreadingHTTPServer):

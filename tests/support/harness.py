@@ -34,7 +34,7 @@ QVTCTL = BIN_DIR.absolute() / "qvtctl"
 READY = re.compile(r"^ready grpc=(\S+) http=(\S+)$")
 START_TIMEOUT_S = 60
 
-# For tests that count changes and send no heartbeats: on a busy machine silos became suspect meanwhile, which is a change.
+# Most silos of tests send no heartbeats. With the default lease, they would become suspect or expire on a busy machine.
 LONG_LEASES = "--lease-ttl=10m"
 STOP_TIMEOUT_S = 60
 # For what must come: long enough for a machine that is busy with something else.
@@ -54,6 +54,13 @@ def seed():
     value = int(os.environ.get("QVT_SEED") or 1)
     print(f"QVT_SEED={value}", flush=True)
     return value
+
+
+def with_long_leases(args):
+    """Adds LONG_LEASES to flags of qvtd, unless they set the lease themselves."""
+    if any(str(word).startswith("--lease-ttl") for word in args):
+        return args
+    return (LONG_LEASES, *args)
 
 
 class Answer:
@@ -429,8 +436,15 @@ class TestCase(unittest.TestCase):
     def sqlite(self):
         return f"sqlite:{self.folder}/qvt.db"
 
-    def serve(self, *args, store="memory", environment=None):
-        """A running server that ends, with status 0, when the test does."""
+    def serve(self, *args, store="memory", environment=None, long_leases=True):
+        """A running server that ends, with status 0, when the test does.
+
+        It has long leases, unless `args` has --lease-ttl. With long_leases=False, it has the default of qvtd.
+        Real silos need that, because they report in their heartbeats, and send only three in each lease.
+        """
+        if long_leases:
+            args = with_long_leases(args)
+
         server = Server(store, args, environment)
         server.start()
         self.addCleanup(self._end, server)

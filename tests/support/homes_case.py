@@ -126,7 +126,7 @@ class HomesCase(harness.TestCase):
         return "memory"
 
     def tracker(self, *args, store=None, lease_s=LEASE_S):
-        return self.serve(f"--home-lease={lease_s}s", *args, store=store or self.store())
+        return self.serve(f"--home-lease={lease_s}s", *args, store=store or self.store(), long_leases=False)
 
     def silo(self, server, silo_id, **kind):
         silo = Silo(server, silo_id, **kind)

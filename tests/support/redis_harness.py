@@ -331,8 +331,8 @@ class TestCase(harness.TestCase):
         self.addCleanup(thing.close)
         return thing
 
-    def replica(self, url, *args):
-        return self.serve(*args, store=url)
+    def replica(self, url, *args, **options):
+        return self.serve(*args, store=url, **options)
 
     @staticmethod
     def expect_in_log(url, pattern, *args, times=1):
@@ -343,6 +343,13 @@ class TestCase(harness.TestCase):
             for _ in range(times):
                 while not re.search(pattern, lines.read_line()):
                     pass
+
+
+class FaultCase(TestCase):
+    """Its trackers have the default lease, because that time also decides how a tracker acts after a fault of Redis."""
+
+    def replica(self, url, *args):
+        return super().replica(url, *args, long_leases=False)
 
 
 def main():

@@ -4,7 +4,7 @@ import itertools
 
 import redis_harness
 from drain_case import DrainCase
-from redis_harness import harness, until
+from redis_harness import until
 
 TYPE = "/v1/actor-types/Order"
 KINDS = {200: "GOOD", 404: "REFUSED", 500: "FAILED"}
@@ -35,7 +35,7 @@ PAGES = [f"GET /{folder}/{page}" for folder in "abcdefgh" for page in "abcdefgh"
 
 class VotesCase(redis_harness.TestCase, DrainCase):
     def begin(self, steps=STEPS, store="memory", calls=0, **policy):
-        self.server = self.start(harness.LONG_LEASES, store=store)
+        self.server = self.start(store=store)
         self.open_rollout(steps, calls, **policy)
 
     def open_rollout(self, steps=STEPS, calls=0, **policy):

@@ -28,7 +28,7 @@ class HelloSilo(harness.TestCase):
         return messages.SiloStatus.Name(silo.status)
 
     def test_registers_finds_itself_and_leaves_on_a_signal(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         for number in (signal.SIGTERM, signal.SIGINT):
             silo_id = f"hello-{number}"
             silo = self.start(server.grpc, silo_id)
@@ -39,7 +39,7 @@ class HelloSilo(harness.TestCase):
             self.assertEqual("SILO_STATUS_DEAD", self.status(server, silo_id))
 
     def test_takes_a_list_of_trackers_a_version_and_an_address(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         nobody = f"127.0.0.1:{harness.free_port()}"
         silo = self.start(f"{nobody},{server.grpc}", "hello-2", "2.1.0", "10.0.0.5")
         self.assertEqual("hello-2 2.1.0 at 10.0.0.5:11111", silo.read_line())
@@ -76,7 +76,7 @@ class Silos(harness.TestCase):
         self.assertEqual("SILO_STATUS_DEAD", self.status(server, silo_id)[0])
 
     def test_c_silo_declares_its_types_and_empties_itself(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         silo = self.start(harness.BIN_DIR / "example_silo", "c-1", 11111, QVT_ENDPOINTS=f" {server.grpc} ,")
         self.assertEqual("found c-1 2.1.0 at 127.0.0.1:11111", silo.read_line())
         status, versions = self.status(server, "c-1")
@@ -96,7 +96,7 @@ class Silos(harness.TestCase):
         self.assertIn("name=QVT_ENDPONTS", stream.read_line())
 
     def test_silos_with_the_same_list_spread_over_its_trackers(self):
-        servers = [self.serve(), self.serve()]
+        servers = [self.serve(long_leases=False), self.serve(long_leases=False)]
         endpoints = ",".join(server.grpc for server in servers)
         messages = harness.messages()
         for number in range(64):
@@ -122,14 +122,14 @@ class Silos(harness.TestCase):
         return silo
 
     def test_python_silo_beats_watches_and_leaves(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         example_calls.begin_to_count(server)
         silo = self.start_python(server)
         example_calls.expect_one_call(server)
         self.leave(server, silo, "py-1")
 
     def test_silos_take_their_service_and_build_from_the_environment(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         self.start_python(server, QVT_SERVICE="orders", QVT_BUILD="f00d")
         self.start(harness.BIN_DIR / "example_silo", "c-1", 11111, QVT_ENDPOINTS=server.grpc, QVT_SERVICE="shop",
                    QVT_BUILD="0a1b").read_line()
@@ -143,7 +143,7 @@ class Silos(harness.TestCase):
         subprocess.run([harness.BIN_DIR / "qvtctl", *drain], check=True, capture_output=True)
 
     def test_python_silo_ends_when_another_process_takes_its_id(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         silo = self.start_python(server)
         messages = harness.messages()
         info = messages.SiloInfo(silo_id="py-1", address="10.0.0.1", port=9000)

@@ -66,7 +66,7 @@ class Install(harness.TestCase):
         flags = " ".join(["-Wall", "-Wextra", "-Werror"] + self.flags())
         run("cmake", "-S", source, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}", f"-DCMAKE_C_FLAGS={flags}")
         run("cmake", "--build", build)
-        server = self.serve()
+        server = self.serve(long_leases=False)
         messages = harness.messages()
         with server.changes() as changes:
             environment = {**os.environ, "QVT_ENDPOINTS": server.grpc, "LD_LIBRARY_PATH": str(self.lib)}
@@ -90,7 +90,7 @@ class Install(harness.TestCase):
         libqvt = run("pkg-config", "--cflags", "--libs", "qvt", env={**os.environ, **self.at_prefix()[1]}).split()
         flags = ["-Wall", "-Wextra", "-Werror", "-pthread", '-DQVT_ASSEMBLY_VERSION="1.0.0"', *self.flags()]
         run("cc", "-x", "c", "-", "-o", program, *flags, *libqvt, input=code)
-        server = self.serve("--home-lease", "6s")
+        server = self.serve("--home-lease", "6s", long_leases=False)
         environment = {**os.environ, "QVT_ENDPOINTS": server.grpc, "LD_LIBRARY_PATH": str(self.lib)}
         silos = {}
         for name, port in (("a", "9001"), ("b", "9002")):
@@ -132,7 +132,7 @@ class Install(harness.TestCase):
         """It runs, and needs the shared library or not."""
         needed = re.findall(r"NEEDED.*\[(.*?)\]", run("readelf", "-d", program))
         self.assertEqual(not is_static, any(name.startswith("libqvt.so") for name in needed), needed)
-        server = self.serve()
+        server = self.serve(long_leases=False)
         environment = {**os.environ, "QVT_ENDPOINTS": server.grpc, "LD_LIBRARY_PATH": str(self.lib)}
         silo = harness.LineStream(subprocess.Popen([program, "foreign"], stdout=subprocess.PIPE, env=environment))
         self.addCleanup(silo.close)

@@ -307,7 +307,7 @@ class Manifest(harness.TestCase):
         self.pod = next(yaml.safe_load_all(block(page, "yaml", "# orders.yaml")))["spec"]["template"]["spec"]
         self.container = self.pod["containers"][0] | yaml.safe_load(block(page, "yaml", "preStop"))
         self.curl = re.search(r"`(curl -sf [^`]*\$HOSTNAME/ready\")`", page)[1]
-        self.server = self.serve("--cache-ttl=100ms")
+        self.server = self.serve("--cache-ttl=100ms", long_leases=False)
         self.environment = {"PATH": f"{harness.BIN_DIR}:{os.environ['PATH']}", "QVT_ENDPOINTS": self.server.grpc}
 
     def run_in(self, pod, command):
@@ -336,7 +336,7 @@ class BuildKeys(harness.TestCase):
     def test_the_tracker_gives_builds_the_keys_of_the_manual(self):
         page = read("reference/services.md")
         rows = re.findall(r"(?m)^\|(.*)\|(.*)\|(.*=.*)\| (\d+) \|$", page.replace("`", ""))
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.assertEqual(len(rows), 6)
         for number, (service, build, types, key) in enumerate(rows):
             versions = {name: {"version": version} for name, version in re.findall(r"(\w+)=([^, ]+)", types)}

@@ -50,7 +50,7 @@ class ProxiedShop(Row):
         return shop
 
     def open_shop(self):
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         harness.qvtctl("policy", "set", "shop", f"--steps={STEPS}", "--tolerate-latency=30s", server=self.server, check=True,
                        timeout_s=None)
         self.deploy("old")

@@ -112,7 +112,7 @@ class Libqvt(Row):
         harness.until(has_ended, RELEASE_TIMEOUT_S, "the end of the rollout")
 
     def play(self, case):
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.ctl("policy", "set", "shop", *self.policy)
         self.deploy("old", "none")
 

@@ -64,7 +64,7 @@ class Orleans(Row):
     def setUp(self):
         super().setUp()
         build_shops()
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.first_port = harness.free_port()
 
     def test_a_cancelled_hang_counts_as_slow(self):

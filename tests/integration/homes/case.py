@@ -33,7 +33,8 @@ class Case(harness.TestCase):
     # --- processes
 
     def start_tracker(self, *flags, store=None, lease_s=LEASE_S):
-        self.tracker = self.serve(f"--home-lease={lease_s}s", "--cache-ttl=1s", *flags, store=store or self.sqlite())
+        self.tracker = self.serve(f"--home-lease={lease_s}s", "--cache-ttl=1s", *flags, store=store or self.sqlite(),
+                                  long_leases=False)
         self.environment["QVT_ENDPOINTS"] = self.tracker.grpc
         return self.tracker
 

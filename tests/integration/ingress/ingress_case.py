@@ -15,7 +15,7 @@ class IngressCase(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.tracker = self.serve("--http-host=qvt.internal", store=self.sqlite())
+        self.tracker = self.serve("--http-host=qvt.internal", store=self.sqlite(), long_leases=False)
 
     def client_environment(self):
         return self.tracker.environment | {"QVT_ENDPOINTS": self.endpoint}

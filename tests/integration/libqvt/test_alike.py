@@ -20,7 +20,7 @@ class LocalTrackerTest(harness.TestCase):
         first = harness.seed()
         for seed in range(first, first + 2 * WALKS, 2):  # libqvt_alike ignores the lowest bit
             with self.subTest(seed=seed):
-                server = self.serve()
+                server = self.serve(long_leases=False)
                 done = subprocess.run([ALIKE, server.grpc, str(seed), str(STEPS)], capture_output=True, text=True)
                 self.assertEqual(0, done.returncode, done.stdout + done.stderr)
                 self.assertEqual(f"{STEPS} steps alike\n", done.stdout)

@@ -30,7 +30,7 @@ class FirstHour(harness.TestCase):
         self.fail(f"{parts} did not come")
 
     def test_it_says_that_the_silo_is_registered_and_who_took_its_id(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         silo = self.silo(QVT_ENDPOINTS=f"http://{server.grpc}/")
         self.reads(silo, "silo registered", "silo_id=first", f"tracker={server.grpc}")
         other = self.silo(QVT_ENDPOINTS=f"dns:///{server.grpc}")
@@ -38,7 +38,7 @@ class FirstHour(harness.TestCase):
         self.assertNotIn("lease lost", self.reads(silo, "silo id taken"))
 
     def test_it_says_why_no_tracker_can_be_reached(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         for variables, why in (({"QVT_ENDPOINTS": f"127.0.0.1:{harness.free_port()}"}, "refused"),
                                ({"QVT_ENDPOINTS": server.http}, "speaks HTTP/1.1 on this port, not gRPC"),
                                ({"QVT_ENDPOINTS": server.grpc, "QVT_CLIENT_TLS": "true"}, "speaks plain text, not TLS")):
@@ -55,7 +55,7 @@ class FirstHour(harness.TestCase):
         self.assertEqual(len(lines), len(set(lines)), lines)
 
     def test_it_says_why_the_end_takes_long(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         silo = self.silo(QVT_ENDPOINTS=server.grpc)
         while not silo.read_line().startswith("found "):
             pass
@@ -82,7 +82,8 @@ class FirstHour(harness.TestCase):
         for name, text in (("auth", line), ("token", token)):
             Path(self.folder, name).write_text(text + "\n", encoding="ascii")
             Path(self.folder, name).chmod(0o600)
-        server = self.serve("--tls-cert", files.certificate, "--tls-key", files.key, "--auth-file", f"{self.folder}/auth")
+        server = self.serve("--tls-cert", files.certificate, "--tls-key", files.key, "--auth-file", f"{self.folder}/auth",
+                            long_leases=False)
         secure = {"QVT_ENDPOINTS": f"localhost:{server.grpc.rsplit(':', 1)[1]}",
                   "QVT_CLIENT_TLS_CA": authority.files.certificate}
         self.reads(self.silo("by-file", QVT_TOKEN_FILE=f"{self.folder}/token", **secure), "silo registered")

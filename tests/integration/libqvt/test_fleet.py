@@ -92,7 +92,7 @@ class Fleet(harness.TestCase):
         super().setUp()
         redis = RedisServer().start()
         self.addCleanup(redis.close)
-        self.servers = [self.serve(store=redis.url) for _ in range(REPLICAS)]
+        self.servers = [self.serve(store=redis.url, long_leases=False) for _ in range(REPLICAS)]
 
     def start_silos(self):
         """The replicas are tried in another order by each, so that each replica has some of them."""

@@ -13,7 +13,7 @@ SILO = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/b
 
 class Hangs(harness.TestCase):
     def test_each_hanging_call_fails_once(self):
-        server = self.serve("--home-lease=2s")
+        server = self.serve("--home-lease=2s", long_leases=False)
         steps = [{"basisPoints": 5000, "time": "600s"}, {"basisPoints": 10000, "time": "600s"}]
         rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order", "fromVersion": "1.0.0"}], "steps": steps}
         self.assertEqual(200, server.curl("POST", "/v1/rollouts", {"rollout": rollout}).status)

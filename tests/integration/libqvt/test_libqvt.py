@@ -348,7 +348,7 @@ class Failover(LibqvtTestCase):
         self.assertEqual("ACTIVE", self.stored_status("silo-1"))
 
     def test_silo_moves_to_the_next_tracker_before_its_lease_ends(self):
-        other = self.serve("--watch-progress=200ms")
+        other = self.serve("--watch-progress=200ms", long_leases=False)
         probe = Probe(self.stored_status, self.server.grpc, other.grpc)
         self.addCleanup(self.end, probe)
         probe.register(silo("silo-1", {"Order": "1.0.0"}), 6000)
@@ -362,7 +362,7 @@ class Failover(LibqvtTestCase):
                 ticks.until(lambda: probe.state("silo-1")["renewals"] > after["renewals"])
 
     def test_question_that_got_no_answer_is_answered_by_the_next_tracker(self):
-        other = self.serve()
+        other = self.serve(long_leases=False)
         self.client.register(silo("silo-1", {"Order": "1.0.0"}))
         probe = Probe(self.stored_status, self.server.grpc, other.grpc)
         self.addCleanup(self.end, probe)
@@ -374,7 +374,7 @@ class Failover(LibqvtTestCase):
             self.assertEqual([], probe.find("Order"))
 
     def test_silo_moves_to_the_next_tracker_when_its_own_dies(self):
-        other = self.serve()
+        other = self.serve(long_leases=False)
         probe = Probe(self.stored_status, self.server.grpc, other.grpc)
         self.addCleanup(self.end, probe)
         probe.register(silo("silo-1", {"Order": "1.0.0"}), SHORT_TTL_MS)

@@ -23,7 +23,7 @@ class Lives(harness.TestCase):
         self.run_program("libqvt_quiet")
 
     def run_program(self, name):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         environment = {**os.environ, "QVT_ENDPOINTS": server.grpc}
         done = subprocess.run([PROGRAMS / name], env=environment, capture_output=True, text=True)
         print("\n" + done.stdout + done.stderr, file=sys.stderr)

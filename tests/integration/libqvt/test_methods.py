@@ -12,7 +12,7 @@ SILO = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/b
 
 class Methods(harness.TestCase):
     def release(self, kind):
-        server = self.serve("--home-lease=3s")
+        server = self.serve("--home-lease=3s", long_leases=False)
         environment = {**os.environ, "QVT_ENDPOINTS": server.grpc}
         harness.qvtctl("policy", "set", "--steps", "50%,100%", "--step-time", "1h", check=True, timeout_s=None, env=environment)
         for build in ("good", "bad"):

@@ -64,7 +64,7 @@ class Picks(homes_case.HomesCase):
         return expected
 
     def test_picks_follow_a_rollout_and_the_callers_version(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         for number in range(10):
             register(server, f"old-{number}")
         self.assertEqual(10, len({route[0] for route in self.expect_routes(server)}))
@@ -86,13 +86,13 @@ class Picks(homes_case.HomesCase):
                              pick(server, actor_id, version="1.0.0").other_version)
 
     def test_services_with_different_versions_share_the_picks(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         register(server, "east", "1.0.0", service="east")
         register(server, "west", "1.1.0", service="west")
         self.assertEqual({"east", "west"}, {route[0] for route in self.expect_routes(server)})
 
     def begin_last_step(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         register(server, "old", service="carts", build_id="1")
         harness.until(lambda: run_json(server, "services").get("services"))
         run_json(server, "policy", "set", "--steps=100%:1h")
@@ -132,7 +132,7 @@ class Picks(homes_case.HomesCase):
         harness.until(lambda: sorted(pick_after("new-1", "new-2")) == ["new-1", "new-2"])
 
     def test_picks_among_very_many_silos(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         for number in range(2100):
             register(server, f"silo-{number}", "1.0.0" if number > 2 else "1.1.0")
         self.expect_routes(server)
@@ -149,7 +149,7 @@ class Picks(homes_case.HomesCase):
             self.assertEqual({("a",), ("b",)}, set(map(tuple, pick_in_c(server, ["-"] * 200, way=way))))
 
     def test_fingerprint_and_no_older_narrow_a_pick(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         register(server, "a", "1.1.0", fingerprint=1)
         register(server, "b", "1.1.0", fingerprint=2)
         register(server, "c", "1.0.0")
@@ -159,7 +159,7 @@ class Picks(homes_case.HomesCase):
         self.assertCountEqual("ab", ids_of(pick(server, "x", no_older=True, **minor)))
 
     def test_picks_count_as_finds(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         register(server, "a")
         pick(server, "", version="1.0.0", caller="without-id")
         pick(server, "x", version="1.0.0", caller="with-id")

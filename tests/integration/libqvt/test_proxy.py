@@ -47,7 +47,7 @@ class BehindAProxy(harness.TestCase):
 
     def connect(self, silo):
         """To a tracker that starts now."""
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.proxy.target = server.grpc
         self.proxy.turn(Proxy.PASS)
         silo.await_line("phase", ACTIVE)

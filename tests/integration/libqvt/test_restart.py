@@ -121,7 +121,7 @@ class Restart(harness.TestCase):
         super().setUp()
         redis = RedisServer().start()
         self.addCleanup(redis.close)
-        self.servers = [self.serve(store=redis.url) for _ in range(TRACKERS)]
+        self.servers = [self.serve(store=redis.url, long_leases=False) for _ in range(TRACKERS)]
         endpoints = [server.grpc for server in self.servers]
         self.silos = []
         for i in range(TRACKERS):

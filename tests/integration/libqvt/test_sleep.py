@@ -21,7 +21,7 @@ EVENTS = harness.messages().ChangeEvent
 class Sleep(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve("--watch-progress=200ms")
+        self.server = self.serve("--watch-progress=200ms", long_leases=False)
         self.watcher = Watcher(self.server.grpc)
         self.addCleanup(self.watcher.end)
         self.watcher.until("end")
@@ -51,7 +51,7 @@ class Sleep(harness.TestCase):
     def let_a_lease_pass(self):
         """By the time of another tracker: the silo's own may stand still, or have heard from it late."""
         messages = harness.messages()
-        clock = self.serve()
+        clock = self.serve(long_leases=False)
         info = messages.SiloInfo(silo_id="clock", address="10.0.0.1", port=9000)
         info.lease_ttl.FromMilliseconds(TTL_MS)
         with clock.changes() as lines:

@@ -100,7 +100,7 @@ class SnapshotTest(harness.TestCase):
 
     def test_same_question_same_position_same_answer(self):
         seed = harness.seed()
-        server = self.serve()
+        server = self.serve(long_leases=False)
         operator = Operator(server, seed)
         operator.start()
         asked = 0

@@ -26,13 +26,13 @@ class Successor(harness.TestCase):
         self.assertEqual(0, new.end())
 
     def test_two_that_must_be_alone_never_both_deliver(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         old = self.start(server)
         old.await_line("delivers", "yes")
         self.expect_one_to_deliver(old, self.start(server))
 
     def test_of_two_that_start_at_once_only_one_delivers(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         silos = [self.start(server) for _ in range(2)]
         harness.until(lambda: any(silo.found("ended") for silo in silos))
         self.expect_one_to_deliver(*sorted(silos, key=lambda silo: silo.found("ended") is None))
@@ -47,7 +47,7 @@ class Successor(harness.TestCase):
         return silo
 
     def test_superseded_silo_saves_its_actors_and_says_who_took_its_id(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         old = self.start_example(server, 11111)
         self.start_example(server, 11112)
         output, log = old.communicate(timeout=PATIENCE_S)

@@ -18,7 +18,7 @@ class TrackerStops(harness.TestCase):
         super().setUp()
         redis = RedisServer().start()
         self.addCleanup(redis.close)
-        self.servers = [self.serve(store=redis.url) for _ in range(2)]
+        self.servers = [self.serve(store=redis.url, long_leases=False) for _ in range(2)]
         first, second = (server.grpc for server in self.servers)
         self.silos = []
         for i in range(SILOS):

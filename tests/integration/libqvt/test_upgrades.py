@@ -33,7 +33,7 @@ class Upgrades(harness.TestCase):
         return harness.qvtctl("silo", "drain", silo_id, "--wait", server=server)
 
     def test_drained_silo_empties_itself_and_returns_when_the_drain_is_cancelled(self):
-        server = self.serve("--cache-ttl=1s")
+        server = self.serve("--cache-ttl=1s", long_leases=False)
         first, _ = self.start(server, "a"), self.start(server, "b")
         done = self.drain(server, "a")
         self.assertEqual(0, done.returncode, done)
@@ -47,7 +47,7 @@ class Upgrades(harness.TestCase):
         self.assertEqual(0, first.wait(harness.PATIENCE_S))
 
     def test_calls_of_a_bad_version_freeze_its_rollout(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         for silo_id, version, failed in (("old", "1.0.0", 1), ("new", "2.0.0", 50)):
             self.start(server, silo_id, version, failed)
         steps = [{"basisPoints": 5000, "time": "600s"}, {"basisPoints": 10000, "time": "600s"}]
@@ -63,7 +63,7 @@ class Upgrades(harness.TestCase):
         self.assertAlmostEqual(0.5, int(decision["target"]["failed"]) / int(decision["target"]["calls"]), delta=0.2)
 
     def test_tracker_knows_who_calls_which_version(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         self.start(server, "caller")
 
         def versions():

@@ -129,6 +129,9 @@ class TestCase(redis_harness.TestCase):
         path.write_text("global\n    maxconn 200\n" + config)
         self.spawn(haproxy.PROGRAM, "-db", "-f", path)
 
+        addresses = re.findall(r"bind ([\d.]+):(\d+)", config)
+        harness.until(lambda: all(haproxy.is_open(int(port), host) for host, port in addresses), what="the start of HAProxy")
+
 
 def main():
     """Runs this program again in new namespaces, and runs its tests there."""

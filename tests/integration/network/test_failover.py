@@ -6,7 +6,7 @@ import time
 import urllib.request
 
 import private_network
-from private_network import await_line, haproxy, harness, metric, redis_harness
+from private_network import await_line, harness, metric, redis_harness
 from harness import QVTCTL, until
 
 # The resolver keeps this order, because all have the same prefix in common with 127.0.0.1 (RFC 3484 §6).
@@ -149,7 +149,6 @@ class TcpBalancer(Failover, Scene):
         self.run_haproxy(TIMEOUTS + "listen trackers\n    bind 127.0.0.1:7070\n    option httpchk GET /readyz/writes\n"
                          f"    server one {ADDRESSES[0]}:7070 check port 7080 inter 1s fall 1\n"
                          f"    server two {ADDRESSES[1]}:7070 backup\n")
-        until(lambda: haproxy.is_open(7070), what="the load balancer")
         return "127.0.0.1:7070"
 
 
@@ -158,7 +157,6 @@ class BalancerOfTheManual(Failover, Scene):
         page = (harness.ROOT / "docs/reference/run-trackers.md").read_text()
         recipe = re.search(r"^frontend qvt\n[^`]*", page, re.MULTILINE).group(0).replace("bind :", "bind 127.0.0.1:")
         self.run_haproxy(recipe.replace("10.0.0.1", ADDRESSES[0]).replace("10.0.0.2", ADDRESSES[1]) + CHECK_RESULTS)
-        until(lambda: haproxy.is_open(7070), what="the load balancer")
         return "localhost:7070"
 
     def await_way_to_good_tracker(self):

@@ -22,14 +22,14 @@ PATIENCE_S = 60
 
 class NodeClient(harness.TestCase):
     def test_registers_finds_and_watches(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.meet(server.grpc)
         self.expect_seen_by_others(server)
 
     def test_does_the_same_over_tls(self):
         authority = certificates.Authority(self.folder, "Test authority")
         files = authority.sign("server", dns=["localhost"])
-        server = self.serve(harness.LONG_LEASES, "--tls-cert", files.certificate, "--tls-key", files.key)
+        server = self.serve("--tls-cert", files.certificate, "--tls-key", files.key)
         self.meet(f"localhost:{server.grpc.rsplit(':', 1)[1]}", authority.files.certificate)
 
     def meet(self, endpoint, *authority):
@@ -47,7 +47,7 @@ class NodeClient(harness.TestCase):
         self.assertEqual(("registered", [silo_id, "SILO_STATUS_ACTIVE", version]), self.read())
 
     def test_example_acts_as_a_silo(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         example_calls.begin_to_count(server)
         command = ["node", harness.ROOT / "examples/node/silo.js", server.grpc, "node-1", "11113", harness.ROOT / "proto"]
         environment = {**os.environ, "NODE_PATH": str(HERE / "node_modules")}

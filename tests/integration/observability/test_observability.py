@@ -137,7 +137,7 @@ class Answers(harness.TestCase):
         server.curl("GET", "/v1/nowhere")
 
     def test_every_panel_has_data(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.use(server, "first")
         server.curl("POST", "/v1/rollouts", {"rollout": {"actor_types": [{"actor_type": "A", "from_version": "0.9.0"}], "target_version": "1.0.0"}})
         beat = server.ticks()

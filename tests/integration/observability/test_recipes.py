@@ -60,7 +60,7 @@ class Outside(http.server.BaseHTTPRequestHandler):
 class Recipes(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.environment = {"PATH": f"{harness.BIN_DIR}:{os.environ['PATH']}", "QVT_ENDPOINTS": self.server.grpc}
         self.outside = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Outside)
         self.outside.messages = queue.Queue()

@@ -15,7 +15,7 @@ STEPS = [{"basisPoints": 2500, "time": "3600s"}, {"basisPoints": 5000, "time": "
 
 class Rollouts(harness.TestCase):
     def begin(self, *flags, store="memory"):
-        self.server = self.serve("--log-format=json", "--log-level=info", harness.LONG_LEASES, *flags, store=store)
+        self.server = self.serve("--log-format=json", "--log-level=info", *flags, store=store)
 
     def call(self, method, path, body=None):
         answer = self.server.curl(method, f"/v1/{path}", body)

@@ -23,7 +23,7 @@ class Targets(harness.TestCase):
         def targets(query=""):
             return {group["targets"][0]: group["labels"] for group in server.curl("GET", PATH + query).json}
 
-        server = self.serve(harness.LONG_LEASES, "--max-page-size=2")
+        server = self.serve("--max-page-size=2")
         self.assertEqual({}, targets())
         self.register(server, 'a "1"', "10.0.0.1", {"Order": "v1.0", "Cart": "v1.0"}, zoneId="z", labels={"my.team": "ü"})
         self.register(server, "b", "fd00::2", {"Order": "1.0.0", "Cart 2": "2.0.0"}, status="SILO_STATUS_JOINING")
@@ -48,7 +48,7 @@ class Targets(harness.TestCase):
             except OSError:
                 return None
 
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         # The tracker's own /metrics plays those of the silo.
         self.register(server, "orders-1", "127.0.0.1", {"Order": "2.1.0"}, port=int(server.http.split(":")[1]), zoneId="z")
         page = (harness.ROOT / "docs/reference/monitoring.md").read_text()

@@ -68,7 +68,7 @@ class Case(PipelineCase):
     def use_tokens(self):
         made = {"admin": new_token("admin", "admin", "*"), "reader": new_token("reader", "reader", "*")}
         Path(self.folder, "credentials").write_text("".join(f"{line}\n" for _, line in made.values()))
-        self.server = self.serve(harness.LONG_LEASES, "--auth-file", str(Path(self.folder, "credentials")))
+        self.server = self.serve("--auth-file", str(Path(self.folder, "credentials")))
         self.tokens = {name: [f"Authorization: Bearer {token}"] for name, (token, _) in made.items()}
         self.headers = self.tokens["admin"]
 

@@ -14,7 +14,7 @@ class ProblemsCase(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
 
     def ok(self, method, path, body=None):
         answer = self.server.curl(method, f"/v1/clusters/{self.cluster}/{path}", body)

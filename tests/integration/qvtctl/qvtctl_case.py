@@ -15,7 +15,7 @@ def last_line(output):
 class QvtctlTestCase(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
 
     def run_ok(self, *words):
         code, out, err = qvtctl(*words, server=self.server)

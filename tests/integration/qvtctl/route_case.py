@@ -19,7 +19,7 @@ class RouteCase(DrainCase, homes_case.HomesCase):
         self.addCleanup(self.haproxy.kill)
 
     def begin(self, *args, flags=(), **more):
-        self.server = self.serve(harness.LONG_LEASES, *args, **more)
+        self.server = self.serve(*args, **more)
         self.port = self.haproxy.configure("Order", *flags)
         self.haproxy.start()
 

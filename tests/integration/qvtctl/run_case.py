@@ -62,7 +62,7 @@ class RunTestCase(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.server = self.serve(*self.flags)
+        self.server = self.serve(*self.flags, long_leases=False)
 
     def words(self, *flags, silo="a", version="1.0.0", port=None, check="true"):
         return ["silo", "run", silo, "--endpoint", self.server.grpc, "--address", f"127.0.0.1:{port or harness.free_port()}",

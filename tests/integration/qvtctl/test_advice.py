@@ -147,7 +147,7 @@ class Silos(AdviceCase):
 
 class Silence(AdviceCase):
     def test_silo_suspect(self):
-        self.server = self.serve("--suspect-after=1")
+        self.server = self.serve("--suspect-after=1", long_leases=False)
         self.build("v1", "a", "b")
         self.call()
         harness.until(lambda: len(self.problems("SILO_SUSPECT")) == 2)
@@ -155,7 +155,7 @@ class Silence(AdviceCase):
         self.assertEqual(["SILO_SUSPECT"], self.kinds())
 
     def silence_the_target(self, *flags):
-        self.server = self.serve(harness.LONG_LEASES, *flags)
+        self.server = self.serve(*flags)
         self.rollout("50%:1s:approval,100%:1h")
         self.keep_alive("v1", calls=[{"actor_type": "Order", "version": "1.0.0", "ok": 1000}])
         self.keep_alive("v2")
@@ -461,7 +461,7 @@ class Formats(AdviceCase):
     def setUp(self):
         super().setUp()
         self.redis = self.enterContext(RedisServer())
-        self.server = self.serve(harness.LONG_LEASES, "--redis-format=3", store=self.redis.url)
+        self.server = self.serve("--redis-format=3", store=self.redis.url)
         self.build("v1")
         self.call()
 

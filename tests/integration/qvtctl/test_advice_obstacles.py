@@ -323,7 +323,7 @@ class Refusals(RolloutCase):
 
     def test_redis_has_format_1(self):
         redis = self.enterContext(RedisServer())
-        self.server = self.serve(harness.LONG_LEASES, "--redis-format=1", store=redis.url)
+        self.server = self.serve("--redis-format=1", store=redis.url)
         self.silo("a", info=schema(1))
         self.call()
 

@@ -75,7 +75,7 @@ class Changes(ApplyCase):
         self.apply("policies: [{mode: major}]", "--prune")
 
     def test_a_change_above_the_limit_is_refused(self):
-        self.server = self.serve(harness.LONG_LEASES, "--bulk-bytes=1024")
+        self.server = self.serve("--bulk-bytes=1024")
         text = json.dumps({"policies": [{"actorType": f"Type{i}"} for i in range(100)]})
         self.assertIn("POLICIES_TOO_LARGE", self.refused(REFUSED, text))
 

@@ -107,7 +107,7 @@ class Choice(ProxyCase):
         self.start_router().until_says("silos 2,")
         self.assertEqual(before, self.places(KEYS))
         self.assertEqual(saved.st_mtime_ns, self.state.stat().st_mtime_ns)
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.start_router().until_says("silos 2,")
         self.assertEqual(before, self.places(KEYS))
         new.close()

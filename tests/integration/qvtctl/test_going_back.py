@@ -19,7 +19,7 @@ class Case(PipelineCase):
         self.start_tracker()
 
     def start_tracker(self):
-        self.server = self.serve(harness.LONG_LEASES, "--build-gone-after=1s", store=self.store)
+        self.server = self.serve("--build-gone-after=1s", store=self.store)
 
     def deploy(self, silo_ids, **fields):
         """Starts a new process for each silo. The silo a1 has the build a."""

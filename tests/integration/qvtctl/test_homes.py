@@ -16,7 +16,7 @@ class TestHomes(HomesCase):
         return out + err
 
     def test_commands_say_why_an_actor_has_no_home(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         for words in ("homes Cart", "actor locate Cart alice", "actor move Cart alice --to a"):
             self.assertIn("has no homes", self.ends(NOT_FOUND, words))
         for words in ("locate Cart", "move Cart x", "move Cart x --to a --cancel", "move Cart x --slot 0 --cancel"):
@@ -29,7 +29,7 @@ class TestHomes(HomesCase):
         self.assertIn("Cart 1.0.0, with homes (STOP)", self.ends(DONE, "silo get a"))
 
     def test_an_operator_says_that_a_cluster_is_new_and_that_a_silo_has_ended(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         a = self.silo(self.server, "a")
         self.assertIn("created", self.ends(DONE, "cluster create default"))
         self.assertIn("nothing to do", self.ends(DONE, "cluster create default"))
@@ -43,7 +43,7 @@ class TestHomes(HomesCase):
         self.assertIn("unknown", self.ends(DONE, "silo unregister nobody --ended"))
 
     def test_a_holder_that_misses_heartbeats_is_marked(self):
-        self.server = self.serve("--home-lease=6s", "--suspect-after=1")
+        self.server = self.serve("--home-lease=6s", "--suspect-after=1", long_leases=False)
         self.ends(DONE, "cluster create default")
         a = self.silo(self.server, "a")
         self.settle([a], a=1024)

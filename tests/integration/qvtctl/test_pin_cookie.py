@@ -149,7 +149,7 @@ class PinCookie(CookieCase):
         self.assertEqual("y", user.cookies["my.sid"])
 
     def test_earlier_pins_hold_and_are_emptied_when_their_silo_is_gone(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         earlier_port = self.haproxy.configure("Order", "--pin", "--cookie=visitor", "--backend=earlier")
         self.port = self.haproxy.configure("Order", *FLAGS)
         self.haproxy.start()

@@ -30,8 +30,8 @@ class PinDrainCase(RunTestCase):
 
     def begin(self, *flags, store=None):
         """Starts the only silo. With a store, the proxy has a tracker of its own."""
-        self.server = self.serve(store=store or self.sqlite())
-        self.proxy_server = self.serve(store=store) if store else self.server
+        self.server = self.serve(store=store or self.sqlite(), long_leases=False)
+        self.proxy_server = self.serve(store=store, long_leases=False) if store else self.server
         self.wrapper = self.run_silo("a", "one", *flags)
         self.route()
 
@@ -51,7 +51,7 @@ class PinDrainCase(RunTestCase):
     def begin_with_run(self, *flags):
         """Starts the only silo, behind a proxy that runs HAProxy itself."""
         self.haproxy.kill()
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.wrapper = self.run_silo("a", "one", *flags)
         self.run_proxy()
         self.stays(5)

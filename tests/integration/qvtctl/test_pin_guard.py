@@ -15,7 +15,7 @@ PROXIES = "/v1/actor-types/Order/proxies"
 
 class Reports(GuardCase):
     def begin(self, steps, pins=True, **more):
-        self.server = self.serve(harness.LONG_LEASES, **more)
+        self.server = self.serve(**more)
         self.pins, self.reports, self.silos = pins, 0, {}
         self.ctl("policy", "set", "Order", "--steps", steps)
         self.deploy("old")
@@ -61,7 +61,7 @@ class Reports(GuardCase):
     def test_another_tracker_shows_both_shares_and_does_not_blame_the_logins(self):
         redis = self.enterContext(RedisServer())
         self.begin("100%:approval", store=redis.url)
-        other = self.serve(harness.LONG_LEASES, store=redis.url)
+        other = self.serve(store=redis.url)
         self.report("old", placed=1000, totals=(99800, 200))
         self.deploy("new")
         self.report("old", earlierUsers=(2900, 100), own=(2900, 100))
@@ -83,7 +83,7 @@ class Reports(GuardCase):
         until(lambda: self.report("new", more=votes) or float(self.status()["rollout"]["stepState"]["time"][:-1]) > 4)
 
         self.server.kill()
-        self.server = self.serve(harness.LONG_LEASES, store=redis.url)
+        self.server = self.serve(store=redis.url)
         until(lambda: self.report("new") or "POST /save" in self.progress("waitsFor"))
         self.assertRegex(self.progress("waitsFor"), r"at most 17([0-8]\d|9[0-7]) s more")
 

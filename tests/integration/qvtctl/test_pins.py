@@ -49,7 +49,7 @@ class Pins(ServiceCase):
         self.assertIsNone(users[0].headers["set-cookie"])
 
     def test_a_new_pin_waits_for_a_proxy_that_learns_of_its_silo_later(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = self.haproxy.configure("Order", "--pin")
         late_port = self.haproxy.configure("Order", "--pin", "--backend=late")
         self.haproxy.start()
@@ -143,7 +143,7 @@ class Pins(ServiceCase):
         router.until_says("add --pin")
 
     def test_a_type_with_homes_refuses_pins(self):
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.silo(self.server, "a")
         code, _, err = qvtctl("route", "haproxy", "Cart", "--run", "--pin", f"--listen=127.0.0.1:{harness.free_port()}",
                               "--endpoint", self.server.grpc)
@@ -162,7 +162,7 @@ class Rooms(ProxyCase):
                 self.assertIn(f"qvt-slot: {slot_of(key)}\n", caller.get(f"/headers?{query}"), query)
 
     def test_only_the_streams_of_rooms_that_move_are_closed(self):
-        self.server, self.port = self.serve(harness.LONG_LEASES), harness.free_port()
+        self.server, self.port = self.serve(), harness.free_port()
         self.add("a")
         Path(self.folder, "own").write_text("http-request set-src ipv4(192.0.2.1)\n")
         self.spawn("route", "haproxy", "Order", "--run", f"--listen=127.0.0.1:{self.port}", "--include=own", "--pin",

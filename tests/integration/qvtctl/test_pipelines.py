@@ -36,7 +36,7 @@ class Rollouts(PipelineCase):
         self.silo("old", "1.0.0")
 
     def test_wait_begins_early_outlasts_a_restart_and_ends_after_the_approval(self):
-        self.server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        self.server = self.serve(store=self.sqlite())
         self.silo("old", "1.0.0")
         wait = self.spawn("rollout", "wait", "Order", "v2.0.0")
         self.read_until(wait, "has not begun")

@@ -65,7 +65,7 @@ class Incidents(ProblemsCase):
         self.assertRegex(self.problem("ROLLOUT_LACKS_SILOS", "warning")["text"], "needs 1; 1 is still JOINING$")
 
     def test_a_full_disk(self):
-        self.server = self.serve(harness.LONG_LEASES, store=f"sqlite:{self.folder}/full.db")
+        self.server = self.serve(store=f"sqlite:{self.folder}/full.db")
         self.silo("a")
         limits = resource.prlimit(self.server.process.pid, resource.RLIMIT_FSIZE)
         resource.prlimit(self.server.process.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
@@ -206,7 +206,7 @@ class Silos(ProblemsCase):
         harness.until(lambda: self.ok("POST", "silos/b/heartbeat", {"empty": True}) and self.problems("SILO_DRAINED"))
 
     def test_a_silent_silo_is_suspect_and_has_not_crashed_if_it_is_unregistered(self):
-        self.server = self.serve("--suspect-after=1")
+        self.server = self.serve("--suspect-after=1", long_leases=False)
         self.silo("a")
         self.end("SILO_SUSPECT", "critical")
         self.assertEqual(["TYPE_LOST"], self.kinds())
@@ -238,14 +238,14 @@ class Silos(ProblemsCase):
 
     def test_a_store_that_is_out_of_reach(self):
         with RedisServer() as redis:
-            self.server = self.serve(harness.LONG_LEASES, store=redis.url)
+            self.server = self.serve(store=redis.url)
             self.silo("a")
             redis.kill()
             self.assertEqual("blue", self.problem("STORE_SILENT", "critical")["subject"])
 
     def test_a_store_that_has_lost_data_is_not_called_out_of_reach(self):
         with RedisServer() as redis:
-            self.server = self.serve(harness.LONG_LEASES, store=redis.url)
+            self.server = self.serve(store=redis.url)
             self.silo("a")
             redis.cli("FLUSHALL")
             harness.until(lambda: any("has lost data" in one["text"] for one in self.problems("STORE_SILENT")))
@@ -260,7 +260,7 @@ class Silos(ProblemsCase):
         admin, reader = new_token("admin", "blue"), new_token("reader", "green")
         file = Path(self.folder, "credentials")
         file.write_text(f"{admin['line']}\n{reader['line']}\n")
-        self.server = self.serve(harness.LONG_LEASES, f"--auth-file={file}")
+        self.server = self.serve(f"--auth-file={file}")
         silo = {"siloId": "hidden", "address": "a", "port": 1, "scheduling": "SCHEDULING_CORDONED"}
         self.assertEqual(200, ask(admin, "POST", "/v1/clusters/blue/silos", {"silo": silo}).status)
         self.assertIn("SILO_CORDONED", ask(admin, "GET", "/v1/clusters/blue/status").body)

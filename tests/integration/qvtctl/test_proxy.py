@@ -132,7 +132,7 @@ class Requests(ProxyCase):
             self.assertIn(f"qvt-slot: {slot_of(visitor)}\n", answer.read().decode())
 
     def test_a_server_stays_while_a_request_waits_to_repeat_its_connection(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = self.haproxy.configure("Order")
         self.haproxy.config.write_text(self.haproxy.config.read_text() + "    retries 100\n    no option redispatch\n")
         self.haproxy.start()
@@ -149,7 +149,7 @@ class Requests(ProxyCase):
         until(lambda: not self.haproxy.servers())
 
     def test_a_configuration_of_an_earlier_release_still_routes(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = self.haproxy.configure("Order")
         self.haproxy.config.write_text(
             f"global\n  stats socket {self.haproxy.socket} level admin\n"
@@ -233,7 +233,7 @@ class Requests(ProxyCase):
         self.assertEqual(("a", 128 + signal.SIGTERM), (answer.result(), service.wrapper.wait(PATIENCE_S)))
 
     def test_run_starts_haproxy_again_and_lets_the_last_request_end(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = harness.free_port()
         service = self.add("a")
         words = ["route", "haproxy", "Order", "--run", f"--listen=127.0.0.1:{self.port}", "--timeout=1m"]

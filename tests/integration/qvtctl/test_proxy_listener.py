@@ -11,7 +11,7 @@ from route_case import RouteCase
 
 class Families(RouteCase):
     def listen(self, address, *flags):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = self.haproxy.configure("Order", *flags, address=address)
         self.haproxy.start()
         self.add("a")

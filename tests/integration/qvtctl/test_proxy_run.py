@@ -24,7 +24,7 @@ from proxy_case import KEYS, ProxyCase
 class Run(ProxyCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.port = harness.free_port()
         self.silo_a = self.add("a")
         self.words = ["route", "haproxy", "Order", "--run", f"--listen=127.0.0.1:{self.port}", "--timeout=1m",

@@ -30,7 +30,7 @@ ODD_TYPE = "Or;der %41 #1,'a' \"b\" $X\\ (ü)"
 
 class Routing(RouteCase):
     def test_each_id_reaches_the_holder_that_a_find_names_by_header_path_and_cookie(self):
-        self.server = self.serve("--home-lease=5s")
+        self.server = self.serve("--home-lease=5s", long_leases=False)
         silos = [self.silo(self.server, name) for name in "abc"]
         for silo in silos:
             moved = pb.SiloInfo(address="127.0.0.1", port=self.service(silo.id).port)

@@ -106,7 +106,7 @@ class Start(RunTestCase):
         made = json.loads(self.ctl("token", "new", "--name", "orders", "--role", "silo", "--silos", "a", "-o", "json"))
         self.write("credentials", made["line"] + "\n")
         self.write("token", made["token"] + "\n")
-        self.server = self.serve("--auth-file", str(self.file("credentials")))
+        self.server = self.serve("--auth-file", str(self.file("credentials")), long_leases=False)
         for variable in ({"QVT_TOKEN": made["token"]}, {"QVT_TOKEN_FILE": "token"}):
             wrapper = self.start(environment=variable)
             wrapper.logs("silo registered")
@@ -533,7 +533,7 @@ class Homes(RunTestCase):
         harness.until(lambda: all(len(self.slots(silo)) == count for silo, count in counts.items()), what=str(counts))
 
     def test_slots_leave_one_file_before_they_enter_another_and_do_not_wait_after_a_crash(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         self.ctl("cluster", "create", "default")
         self.start_homed("a")
         self.hold(a=1024)
@@ -549,7 +549,7 @@ class Homes(RunTestCase):
         self.hold(a=1024, b=0)
 
     def test_lock_file_spares_the_wait_after_the_wrapper_was_killed(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         self.ctl("cluster", "create", "default")
         for _ in range(2):
             wrapper = self.start_homed("a", "--ttl", "10m", "--lock-file", "lock")
@@ -557,7 +557,7 @@ class Homes(RunTestCase):
             wrapper.close()
 
     def test_lock_file_in_a_missing_folder_is_taken_when_the_predecessor_has_ended(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         self.ctl("cluster", "create", "default")
         flags = ("--ttl", "10m", "--lock-file", "run/qvt/lock")
         first = self.start_homed("a", *flags)
@@ -572,7 +572,7 @@ class Homes(RunTestCase):
         self.hold(third=1024)
 
     def test_lock_file_counts_if_the_predecessor_ends_during_the_registration(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         self.ctl("cluster", "create", "default")
         flags = ("--ttl", "10m", "--lock-file", "lock")
         first = self.start_homed("a", *flags)
@@ -591,7 +591,7 @@ class Homes(RunTestCase):
         self.hold(second=1024)
 
     def test_second_wrapper_cannot_share_the_file(self):
-        self.server = self.serve("--home-lease=10m")
+        self.server = self.serve("--home-lease=10m", long_leases=False)
         self.ctl("cluster", "create", "default")
         self.start_homed("a", "--ttl", "10m")
         self.hold(a=1024)
@@ -600,7 +600,7 @@ class Homes(RunTestCase):
         self.assertIn("give each silo its own file", err)
 
     def test_file_is_emptied_when_the_lease_is_lost(self):
-        self.server = self.serve("--home-lease=2s")
+        self.server = self.serve("--home-lease=2s", long_leases=False)
         self.start_homed("a")
         self.hold(a=1024)
         self.server.kill()

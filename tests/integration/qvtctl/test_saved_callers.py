@@ -17,7 +17,7 @@ SAVED_KEY = "{qvt:default}:soft:saved"
 
 class SavingCase(Case):
     def begin(self, store):
-        self.server = self.serve(harness.LONG_LEASES, store=store)
+        self.server = self.serve(store=store)
         self.deploy("orders-1.0-a front-1.0-a")
         self.deploy("orders-1.1-a")
 

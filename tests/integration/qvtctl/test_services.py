@@ -30,7 +30,7 @@ class Registering(PipelineCase):
 class Builds(PipelineCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES, "--build-gone-after=1s")
+        self.server = self.serve("--build-gone-after=1s")
 
     def deploy(self, build, *silo_ids, version="0"):
         for silo_id in silo_ids:

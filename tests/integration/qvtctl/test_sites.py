@@ -126,7 +126,7 @@ class QuietSite(SiteCase):
     def test_the_last_step_asks_about_the_endpoint_that_worked_before_the_rollout(self):
         store = self.enterContext(RedisServer()).url
         self.begin(flags=["--cookie=visitor"], store=store)
-        self.serve(harness.LONG_LEASES, store=store)
+        self.serve(store=store)
         self.ctl("policy", "set", "Order", "--steps=0%:approval,100%:8s", "--tolerate-latency=30s")
         self.router = self.route()
         old = self.add_build("old", "silos 1,")

@@ -39,7 +39,7 @@ class TestersCase(ProxyCase):
 class Tracker(TestersCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES, "--log-level=debug", store=self.sqlite())
+        self.server = self.serve("--log-level=debug", store=self.sqlite())
 
     def release(self, *silos):
         self.ctl("policy", "set", "Order", STEPS, "--require-comparison")

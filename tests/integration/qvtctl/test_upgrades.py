@@ -309,7 +309,7 @@ class Drains(UpgradeCase):
         self.assertIn("died before it was empty", err)
 
     def test_wait_goes_on_while_the_tracker_restarts(self):
-        self.server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        self.server = self.serve(store=self.sqlite())
         self.register("a", "Order=1.0.0")
         drain = self.wait("a", "--timeout", "1s")
         self.assertEqual("ANNOUNCED", drain.read_line())

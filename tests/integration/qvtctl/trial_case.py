@@ -66,7 +66,7 @@ class Case(Reader):
         self.assertIn("--try", last_line(self.release(0, "", build="a")))
         self.start_proxy()
         self.repeat_until("curl -sf 127.0.0.1:8404/healthz")
-        self.succeed("qvtctl policy set shop --steps 0%:approval,100%:100ms")
+        self.succeed("qvtctl policy set shop --steps 0%:approval,100%:100ms --tolerate-latency 10s")
 
     def web_server(self, name):
         server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)

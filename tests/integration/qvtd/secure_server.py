@@ -18,7 +18,7 @@ class SecureServer(harness.Server):
 
     def __init__(self, world, args=(), own=None, authority=None, files=None):
         files = files or world.server
-        super().__init__(args=["--tls-cert", files.certificate, "--tls-key", files.key, *args])
+        super().__init__(args=["--tls-cert", files.certificate, "--tls-key", files.key, *harness.with_long_leases(args)])
         self.authority = (authority or world.authority).files.certificate
         self.own = own
 

@@ -15,7 +15,7 @@ class Audit(harness.TestCase):
         self.server = self.start()
 
     def start(self, *args, **options):
-        return self.serve(harness.LONG_LEASES, *args, **options)
+        return self.serve(*args, **options)
 
     def ask(self, method, path, body=None):
         answer = self.server.curl(method, path, body)
@@ -109,7 +109,7 @@ class Audit(harness.TestCase):
 class OldWatches(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES, "--watch-progress=200ms")
+        self.server = self.serve("--watch-progress=200ms")
         self.messages = harness.messages()
 
     def watch(self, *arguments, **options):

@@ -23,7 +23,7 @@ class ChangeLog(harness.TestCase):
         return event
 
     def log(self, *args, **more):
-        return self.serve("--log-format=json", harness.LONG_LEASES, *args, **more)
+        return self.serve("--log-format=json", *args, **more)
 
     def register(self, server, silo_id, headers=(), **fields):
         versions = {"Order": {"version": "1.0.0"}, "Bill": {"version": "2.0.0"}}
@@ -102,7 +102,7 @@ class ChangeLog(harness.TestCase):
         own = authority.sign("ops-bob")
         world = types.SimpleNamespace(authority=authority, server=authority.sign("server", dns=["localhost"]))
         required = ["--tls-client-auth=require", "--tls-client-ca", authority.files.certificate]
-        server = SecureServer(world, ["--log-format=json", harness.LONG_LEASES, *required], own=own)
+        server = SecureServer(world, ["--log-format=json", *required], own=own)
         server.start()
         self.addCleanup(self._end, server)
         self.register(server, "a")

@@ -37,7 +37,7 @@ class ComplaintCase(redis_harness.TestCase):
         self.bearers = {name: f"Bearer {each['token']}" for name, each in made.items()}
         Path(self.folder, "credentials").write_text("".join(each["line"] + "\n" for each in made.values()))
 
-        flags = (harness.LONG_LEASES, f"--auth-file={self.folder}/credentials")
+        flags = (f"--auth-file={self.folder}/credentials",)
         self.server = self.serve(*flags, store=store)
         self.callers_server = self.serve(*flags, store=store) if has_callers_tracker else self.server
         self.incarnations, self.markers = {}, itertools.count()

@@ -10,7 +10,7 @@ from imports import harness
 
 class Conflicts(harness.TestCase):
     def start(self, *args, **more):
-        return self.serve("--log-format=json", harness.LONG_LEASES, *args, **more)
+        return self.serve("--log-format=json", *args, **more)
 
     def register(self, server, silo_id, version, address="10.0.0.5", port=11111, **fields):
         types = {"Order": {"version": version}}

@@ -9,7 +9,7 @@ WARNING = "two silos offer one version with other contents"
 class Contents(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
 
     def register(self, silo_id, fingerprint, actor_type="Order", version="1.0.0"):
         info = {"version": version, **({"contractFingerprint": str(fingerprint)} if fingerprint else {})}

@@ -70,7 +70,7 @@ class Caller(threading.Thread):
 
 class DrainsUnderLoad(DrainCase):
     def test_callers_who_respect_the_cache_time_lose_no_call(self):
-        server = self.start(f"--cache-ttl={CACHE_S}s", harness.LONG_LEASES)
+        server = self.start(f"--cache-ttl={CACHE_S}s")
         self.register(server, *SILOS)
         self.watch(server, answers_finds=True)  # reads and acknowledges nothing any more
         silos = Silos(server)

@@ -120,7 +120,7 @@ class KillNine(harness.TestCase):
     def test_every_acknowledged_write_survives(self):
         seed = harness.seed()
         rng = random.Random(seed)
-        server = self.serve(harness.LONG_LEASES, "--history-changes=1000", store=self.sqlite())
+        server = self.serve("--history-changes=1000", store=self.sqlite())
         workers = [Worker(server, i, random.Random(rng.random())) for i in range(WORKERS)]
         acknowledged = 0
         for _ in range(ROUNDS):
@@ -160,7 +160,7 @@ class KillNine(harness.TestCase):
         server.stub().ListSilos(messages.ListSilosRequest(page_size=1, min_position=position), timeout=30)
 
     def test_a_second_server_on_the_file_ends_with_2_and_harms_nothing(self):
-        server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        server = self.serve(store=self.sqlite())
         workers = [Worker(server, 0, random.Random(1))]
         thread = threading.Thread(target=workers[0].run)
         thread.start()

@@ -10,7 +10,7 @@ class Finds(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.stub = self.server.stub()
 
     def register(self, **versions):
@@ -127,7 +127,7 @@ class Finds(harness.TestCase):
 
     def test_a_rollout_goes_on_for_finds_after_a_restart(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.server = self.serve(harness.LONG_LEASES, store=f"sqlite:{folder}/qvt.db")
+        self.server = self.serve(store=f"sqlite:{folder}/qvt.db")
         self.stub = self.server.stub()
         self.register(v1="1.0.0", v2="2.0.0")
         self.start_rollout("2.0.0", 147, 10000)

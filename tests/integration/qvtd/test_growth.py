@@ -15,7 +15,7 @@ def long_names(prefix):
 
 class Growth(harness.TestCase):
     def begin(self, *flags, store="memory"):
-        self.server = self.serve(harness.LONG_LEASES, *flags, store=store)
+        self.server = self.serve(*flags, store=store)
         self.call("POST", "policies", {"policies": [{"rollout": {"steps": STEPS}}]})
 
     def call(self, method, path, body=None):

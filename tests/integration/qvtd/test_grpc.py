@@ -14,7 +14,7 @@ class Grpc(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve("--min-lease-ttl=200ms", harness.LONG_LEASES)
+        self.server = self.serve("--min-lease-ttl=200ms")
         self.stub = self.server.stub()
 
     def register(self, silo_id="silo-1", cluster="", ttl_ms=0, **versions):

@@ -186,7 +186,7 @@ class TestMemory(HomesCase, OnEveryStore):
             first = pb.HomeBlock(groups=[pb.SlotGroup(**{"slots": 1, "holder": 1, "term": 5, **fields})])
             return pb.HomeClaim(actor_type=TYPE, blocks=[first] + [pb.HomeBlock()] * 31)
 
-        server = self.serve("--home-lease=10m")
+        server = self.serve("--home-lease=10m", long_leases=False)
         a = self.silo(server, "a")
         before = homes(server).position
         for words, claims in [

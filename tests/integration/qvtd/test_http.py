@@ -21,7 +21,7 @@ def silo(silo_id, versions=None, **fields):
 class Http(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
 
     def get(self, path, **more):
         return self.server.curl("GET", path, **more)
@@ -61,7 +61,7 @@ class Http(harness.TestCase):
         self.assertEqual(registered["silo"]["incarnation"], found["silos"][0]["incarnation"])
 
     def test_a_lease_is_of_15_s_unless_said_otherwise(self):
-        self.server = self.serve()
+        self.server = self.serve(long_leases=False)
         self.assertEqual("15s", self.register("silo-1")["silo"]["leaseTtl"])
         self.assertEqual("20s", self.register("silo-2", leaseTtl="20s")["silo"]["leaseTtl"])
 

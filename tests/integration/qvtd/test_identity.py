@@ -101,7 +101,7 @@ class Identity(harness.TestCase):
 
     def start(self, *args):
         args = ("--reload-interval=0s", *args)  # hangup() counts the readings
-        self.server = self.serve(harness.LONG_LEASES, "--auth-file", self.path, "--watch-progress", "100ms", *args)
+        self.server = self.serve("--auth-file", self.path, "--watch-progress", "100ms", *args)
         return self.server
 
     def curl(self, who, method, path, body=None):

@@ -341,11 +341,11 @@ class Limits(harness.TestCase):
         harness.until(lambda: succeeds(work, server, size) == done)
 
     def test_work_goes_on_after_every_limit(self):
-        server = self.judge(LIMITS, harness.LONG_LEASES, "--min-ping-interval=0s", "--min-idle-ping-interval=0s")
+        server = self.judge(LIMITS, "--min-ping-interval=0s", "--min-idle-ping-interval=0s")
         self.assertRegex(server.log(), "warn .*connection refused.*max-http-connections")
 
     def test_work_goes_on_after_limits_that_others_hide(self):
-        self.judge(MORE_LIMITS, harness.LONG_LEASES)
+        self.judge(MORE_LIMITS)
 
     def test_work_goes_on_after_failures_to_prove_who_one_is(self):
         token, line = new_token("ops", "admin", "*")

@@ -13,7 +13,7 @@ class Lists(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES, "--max-page-size=50")
+        self.server = self.serve("--max-page-size=50")
         self.stub = self.server.stub()
 
     def register(self, silo_id, zone="", labels=None, status=0, **versions):
@@ -190,14 +190,14 @@ class Dead(harness.TestCase):
             ticks.until(condition)
 
     def test_the_oldest_dead_go_first(self):
-        server = self.serve(harness.LONG_LEASES, "--max-dead=3", "--watch-progress=100ms", store=self.sqlite())
+        server = self.serve("--max-dead=3", "--watch-progress=100ms", store=self.sqlite())
         self.leave(server, 8)
         self.wait_for(server, lambda: self.ids(server) == ["s05", "s06", "s07"])
         server.restart()
         self.assertEqual(["s05", "s06", "s07"], self.ids(server))
 
     def test_a_forgotten_silo_gets_a_higher_incarnation_than_it_had(self):
-        server = self.serve(harness.LONG_LEASES, "--max-dead=0", "--watch-progress=100ms", store=self.sqlite())
+        server = self.serve("--max-dead=0", "--watch-progress=100ms", store=self.sqlite())
         body = {"silo": {"siloId": "s", "address": "h", "port": 1}}
         last = 0
         for _ in range(3):

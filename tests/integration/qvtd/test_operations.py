@@ -67,7 +67,7 @@ class Metrics(harness.TestCase):
         server.curl("GET", "/healthz")
 
     def test_what_was_done_is_counted(self):
-        server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        server = self.serve(store=self.sqlite())
         self.use(server)
         watch = server.stub().Watch(iter([self.messages.WatchRequest()]), timeout=30)
         next(watch)
@@ -107,7 +107,7 @@ class Metrics(harness.TestCase):
         watch.cancel()
 
     def test_latency_is_measured_but_for_finds_from_the_cache(self):
-        server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        server = self.serve(store=self.sqlite())
         self.use(server)
         found = self.read(server)
         labels = "method=RegisterSilo,protocol=grpc"
@@ -152,7 +152,7 @@ class Metrics(harness.TestCase):
         self.assertEqual(families, {name for name in documented if not name.startswith("qvt_tls_")})
 
     def test_rollouts_and_drains_are_counted_by_state_and_phase(self):
-        server = self.serve("--cache-ttl=100ms", harness.LONG_LEASES)
+        server = self.serve("--cache-ttl=100ms")
         self.use(server)
         types = [{"actorType": "Order"}]
         steps = [{"basisPoints": 10000}]
@@ -247,7 +247,7 @@ class Readiness(harness.TestCase):
 
     def test_warming_up(self):
         """A server that loads many records says so, and with which clusters it is not done."""
-        server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        server = self.serve(store=self.sqlite())
         messages, stub = harness.messages(), server.stub()
         labels = {f"l{j}": "x" * 250 for j in range(60)}
         flying = []

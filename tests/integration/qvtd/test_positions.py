@@ -12,7 +12,7 @@ SILO = {"silo": {"siloId": "s1", "address": "10.0.0.1", "port": 1}}
 
 class TestPositions(harness.TestCase):
     def test_a_longer_store_id_is_another_history(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         position = server.curl("POST", "/v1/silos", SILO).json["position"]
         longer = position["storeId"] + "0"
         messages = harness.messages()
@@ -29,7 +29,7 @@ class TestPositions(harness.TestCase):
 
     def test_the_text_form_replaces_rounded_numbers(self):
         """JavaScript keeps 53 bits of a number."""
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         stub, messages = server.stub(), harness.messages()
         position = messages.Position()
         while int(float(position.token)) == position.token:  # one token in 2048 is a double
@@ -50,7 +50,7 @@ class TestPositions(harness.TestCase):
         watch.cancel()
 
     def test_the_text_form_works_over_http(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         text = server.curl("POST", "/v1/silos", SILO).json["position"]["text"]
         self.assertEqual(text, server.curl("GET", "/v1/clusters").json["clusters"][0]["position"]["text"])
         self.assertEqual(200, server.curl("GET", f"/v1/status?minPosition.text={text}").status)

@@ -21,7 +21,7 @@ class Records(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        self.server = self.serve(store=self.sqlite())
         self.stub = self.server.stub()
 
     def info(self, silo_id, **versions):

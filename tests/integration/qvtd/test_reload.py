@@ -42,7 +42,7 @@ class Reload(harness.TestCase):
 
     def start(self, *args, **files):
         """A tracker, and the variables of its callers, which name these files."""
-        self.server = self.serve("--reload-interval=50ms", *args)
+        self.server = self.serve("--reload-interval=50ms", *args, long_leases=False)
         named = {variable: self.path(name) for variable, name in files.items()}
         self.environment = {**self.server.environment, "QVT_ENDPOINTS": self.server.grpc, **named}
 
@@ -94,7 +94,7 @@ class Reload(harness.TestCase):
     def test_with_interval_0_only_a_signal_reads_the_file(self):
         old = self.start_with_token()
         eager = self.server
-        self.server = self.serve("--reload-interval=0s", "--auth-file", self.path("credentials"))
+        self.server = self.serve("--reload-interval=0s", "--auth-file", self.path("credentials"), long_leases=False)
         self.publish(credentials=new_token()[1])
         until(lambda: "credentials read again" in eager.log())
         self.assertEqual(self.status_with(old), 200)

@@ -17,7 +17,7 @@ def steps(*percents, seconds=1):
 
 class Rollouts(harness.TestCase):
     def begin(self, *args, **options):
-        self.server = self.serve(harness.LONG_LEASES, *args, **options)
+        self.server = self.serve(*args, **options)
         self.set_policy("COMPATIBILITY_MODE_MAJOR")
         for i in range(3):
             self.register(f"old-{i}", "1.0.0")

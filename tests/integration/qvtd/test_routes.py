@@ -27,7 +27,7 @@ class Routes(homes_case.HomesCase):
         return routes
 
     def test_routes_follow_a_rollout_and_the_callers_version(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         for silo_id in "ab":
             self.register(server, silo_id, "1.0.0")
         rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Cart"}],
@@ -69,7 +69,7 @@ class Routes(homes_case.HomesCase):
             return over_http, over_grpc
 
         pool = self.enterContext(ThreadPoolExecutor())
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.register(server, "a", "1.0.0")
         digest = self.routes(server).digest
         self.assertEqual(digest, server.curl("GET", f"{PATH}?knownDigest={digest}&wait=0.05s").json["digest"])
@@ -84,7 +84,7 @@ class Routes(homes_case.HomesCase):
         self.assertEqual(0, server.process.wait(harness.PATIENCE_S))
 
     def test_bad_requests_are_refused(self):
-        server = self.serve()
+        server = self.serve(long_leases=False)
         for query in ("wait=61s", "wait=-1s", "version=x", "selector=CLOSEST"):
             answer = server.curl("GET", f"{PATH}?{query}")
             self.assertEqual(400, answer.status, answer)

@@ -20,7 +20,7 @@ class Case(harness.TestCase):
     tokens: dict[str, str] = {}
 
     def begin(self, *flags, store="memory"):
-        self.server = self.serve(harness.LONG_LEASES, *flags, store=store)
+        self.server = self.serve(*flags, store=store)
 
     def ask(self, method, path, body=None, who="admin"):
         headers = [f"Authorization: Bearer {self.tokens[who]}"] if self.tokens else []

@@ -7,7 +7,7 @@ from drain_case import DrainCase
 
 class SmallUpgrades(DrainCase):
     def begin(self, silo_ids, *percents):
-        self.server = self.start("--cache-ttl=100ms", harness.LONG_LEASES)
+        self.server = self.start("--cache-ttl=100ms")
         policy = {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}}
         self.assertEqual(200, self.server.curl("PUT", "/v1/actor-types/Order/policy", policy).status)
         self.register(self.server, *silo_ids)

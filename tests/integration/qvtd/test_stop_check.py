@@ -10,7 +10,7 @@ class StopCheck(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.stub = self.server.stub()
 
     def register(self, silo_id, **versions):

@@ -9,7 +9,7 @@ from imports import harness
 class Traffic(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.register("old", "9.0.0")
         self.register("new", "v10")
         types = [{"actorType": "Order", "fromVersion": "9.0.0"}]

@@ -16,7 +16,7 @@ class Trouble(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES, "--stalled-after", "100ms")
+        self.server = self.serve("--stalled-after", "100ms")
 
     def ok(self, method, path, body=None):
         answer = self.server.curl(method, f"/v1/{path}", body)

@@ -16,7 +16,7 @@ class TypedInput(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.stub = self.server.stub()
 
     def run_ok(self, *words):

@@ -24,7 +24,7 @@ def staying(reason):
 class Waits(VotesCase):
     def setUp(self):
         super().setUp()
-        self.server = self.start(harness.LONG_LEASES, "--stalled-after=1s")
+        self.server = self.start("--stalled-after=1s")
         self.open_rollout([step(50, "0s", approval=True), step(100)])
 
     def label(self, silo_id, labels):

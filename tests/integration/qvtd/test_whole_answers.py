@@ -98,7 +98,7 @@ def missing(kind: Any, value: Any, place: str = "") -> Iterator[str]:
 class WholeAnswers(harness.TestCase):
     def setUp(self) -> None:
         super().setUp()
-        self.server = self.serve(harness.LONG_LEASES, "--home-lease=3s")
+        self.server = self.serve("--home-lease=3s")
 
     def test_every_list_of_every_answer_is_there(self) -> None:
         methods = who_gets_in.service().methods_by_name

@@ -12,7 +12,7 @@ class Writes(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.messages = harness.messages()
-        self.server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        self.server = self.serve(store=self.sqlite())
         self.stub = self.server.stub()
         self.numbers = iter(range(1, 1000))
 

@@ -3,7 +3,7 @@
 import re
 import time
 
-from imports import harness
+import imports  # noqa: F401
 from redis_harness import Proxy, RedisServer
 from votes_case import PAGES, VotesCase
 
@@ -16,7 +16,7 @@ class SharedCase(VotesCase):
         self.begin(store=self.link.url)
 
     def add_tracker(self):
-        return self.start(harness.LONG_LEASES, store=self.redis.url)
+        return self.start(store=self.redis.url)
 
     def measure_traffic(self, seconds, each_second):
         """The bytes that Redis gets in a second, and those that it sends."""

@@ -25,7 +25,8 @@ def rollouts(server):
 class TestBuilds(redis_harness.TestCase):
     def begin(self, first_step):
         self.redis = self.use(RedisServer())
-        self.one, self.two = self.trackers = [self.replica(self.redis.url, "--build-gone-after", "3s") for _ in range(2)]
+        self.trackers = [self.replica(self.redis.url, "--build-gone-after", "3s", long_leases=False) for _ in range(2)]
+        self.one, self.two = self.trackers
         self.deploy("old", "1.0.0")
         self.assertEqual("2", self.redis.cli("HGET", "{qvt:default}:records", "format"))
         steps = [{"basisPoints": 5000, "time": first_step}, {"basisPoints": 10000, "time": "0s"}]

@@ -33,7 +33,7 @@ class TestClaims(redis_harness.TestCase):
 
     def test_a_frozen_build_comes_back_rejected(self):
         redis = self.use(RedisServer())
-        one, two = trackers = [self.replica(redis.url) for _ in range(2)]
+        one, two = trackers = [self.replica(redis.url, long_leases=False) for _ in range(2)]
         ask(one, "policy", "set", "shop", "--steps", "50%:1h,100%", "--on-bad-version", "freeze")
         self.run_silo(one, "good")
         self.run_silo(two, "bad")

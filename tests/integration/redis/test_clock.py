@@ -17,7 +17,7 @@ def is_dead(server, silo):
     return messages.SiloStatus.Name(record.status) == "SILO_STATUS_DEAD"
 
 
-class TestClock(redis_harness.TestCase):
+class TestClock(redis_harness.FaultCase):
     def deploy(self):
         self.clock = SteppedClock(self.folder)
         self.redis = self.use(RedisServer(environment=self.clock.environment))

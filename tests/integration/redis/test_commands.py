@@ -29,7 +29,7 @@ class TestCommands(redis_harness.TestCase):
         self.addCleanup(monitor.wait)
         self.addCleanup(monitor.kill)
         until(self.seen.read_text, what="MONITOR")
-        flags = (harness.LONG_LEASES, "--min-lease-ttl=500ms", "--preserve-percent=100", "--max-dead=2000")
+        flags = ("--min-lease-ttl=500ms", "--preserve-percent=100", "--max-dead=2000")
         self.server = self.replica(f"redis://qvt:secret@{self.redis.address}", *flags)
 
     def status(self, silo_id):

@@ -37,7 +37,7 @@ class TestCopies(redis_harness.TestCase):
         until(lambda: str(self.second.port) in self.master.cli("ROLE"), what="the Redis replica")
 
     def tracker(self, *args):
-        return self.replica(f"redis://qvt:secret@{self.master.address}", harness.LONG_LEASES, *args)
+        return self.replica(f"redis://qvt:secret@{self.master.address}", *args)
 
     def succeed(self, server, *requests):
         for request in requests:

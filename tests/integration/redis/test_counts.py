@@ -14,10 +14,10 @@ class TestCounts(redis_harness.TestCase):
     """The silo of the old build reports to tracker one, and that of the new build to tracker two."""
 
     def start(self, url, second_url):
-        self.one = self.replica(url, harness.LONG_LEASES)
+        self.one = self.replica(url)
         harness.qvtctl("policy", "set", "shop", "--steps", "25%:1s,50%:1s,100%:1s", server=self.one, check=True)
         self.register("old", self.one)
-        self.two = self.replica(second_url, harness.LONG_LEASES)
+        self.two = self.replica(second_url)
 
     def start_with_second_user(self):
         self.redis = self.use(RedisServer())

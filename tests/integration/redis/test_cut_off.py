@@ -49,7 +49,7 @@ class TestCutOff(redis_harness.TestCase):
     def begin_rollout(self, *args):
         """Two trackers, each behind a proxy. The actor order-1 belongs to 2.0.0."""
         self.other_proxy = self.use(Proxy(self.redis.port))
-        one, two = (self.replica(proxy.url, harness.LONG_LEASES, *args) for proxy in (self.proxy, self.other_proxy))
+        one, two = (self.replica(proxy.url, *args) for proxy in (self.proxy, self.other_proxy))
         self.register(one, "1.0.0")
         self.register(one, "2.0.0")
         self.control(one, "start", "Order", "2.0.0", "--from", "1.0.0", "--steps", "99%,100%", "--step-time", "1h")
@@ -62,7 +62,7 @@ class TestCutOff(redis_harness.TestCase):
         self.assertEqual(200, answer.status, answer)
 
     def test_watches_hear_at_once_that_the_store_is_out_of_reach_and_that_it_is_back(self):
-        server = self.replica(self.proxy.url, harness.LONG_LEASES, "--watch-progress=1h")
+        server = self.replica(self.proxy.url, "--watch-progress=1h")
         self.register(server, "1.0.0")
         with server.changes() as early:
             cut(self.proxy)
@@ -103,7 +103,7 @@ class TestCutOff(redis_harness.TestCase):
         self.assertEqual({"1.0.0 aged"}, set(await_line(caller, "1.0.0 fresh")))
 
     def test_caller_of_an_only_tracker_keeps_its_cache_and_reconnects_seldom(self):
-        server = self.replica(self.proxy.url, harness.LONG_LEASES)
+        server = self.replica(self.proxy.url)
         self.register(server, "1.0.0")
         caller = self.follower("cached", server)
         self.assertEqual("1.0.0 fresh", caller.read_line())

@@ -122,7 +122,7 @@ class TestOneTracker(DecisionCase):
     def setUp(self):
         super().setUp()
         self.redis = self.use(RedisServer())
-        self.server = self.replica(self.redis.url, harness.LONG_LEASES)
+        self.server = self.replica(self.redis.url)
         self.set_up_cluster(self.server)
 
     def test_decisions_outlast_two_restarts_from_an_older_dump(self):
@@ -214,7 +214,7 @@ class TestThreeTrackers(DecisionCase):
 
     def tracker(self):
         proxy = self.use(Proxy(self.redis.port))
-        server = self.replica(proxy.url, harness.LONG_LEASES)
+        server = self.replica(proxy.url)
         self.proxies[server] = proxy
         return server
 

@@ -13,7 +13,7 @@ from redis_harness import RedisServer, until
 class TestDrains(redis_harness.TestCase, DrainCase):
     def trackers(self, *args):
         redis = self.use(RedisServer())
-        return [self.start(*args, harness.LONG_LEASES, store=redis.url) for _ in range(2)]
+        return [self.start(*args, store=redis.url) for _ in range(2)]
 
     def ended(self, server):
         lines = [json.loads(line) for line in server.log().splitlines() if '"drain ended"' in line]
@@ -33,7 +33,7 @@ class TestDrains(redis_harness.TestCase, DrainCase):
 
     def test_trackers_tell_of_their_callers_again_when_redis_was_emptied(self):
         redis = self.use(RedisServer())
-        one, two = (self.start(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        one, two = (self.start(store=redis.url) for _ in range(2))
         self.register(one, "a")
         until(lambda: two.curl("GET", "/v1/silos/a").status == 200)
 
@@ -47,7 +47,7 @@ class TestDrains(redis_harness.TestCase, DrainCase):
     def test_after_a_loss_a_drain_gives_other_trackers_time_to_tell_of_their_callers(self):
         """A slow machine may need 3.5 s anyway. So tests/unit/server/replica/restore_test.c checks the wait on virtual time."""
         redis = self.use(RedisServer())
-        tracker = self.start(harness.LONG_LEASES, "--cache-ttl=10m", store=redis.url)
+        tracker = self.start("--cache-ttl=10m", store=redis.url)
         self.register(tracker, "a")
         emptied = time.monotonic()
         redis.cli("FLUSHALL")
@@ -71,7 +71,7 @@ class TestDrains(redis_harness.TestCase, DrainCase):
 
     def test_a_tracker_knows_the_callers_of_the_other_and_does_not_guess_without_the_store(self):
         redis = self.use(RedisServer())
-        one, two = (self.start(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        one, two = (self.start(store=redis.url) for _ in range(2))
         self.register(one, "a")
         self.register(one, "b", "c", "d", actorTypeVersions={"Order": {"version": "2.0.0"}})
         until(lambda: two.curl("GET", "/v1/silos/d").status == 200)

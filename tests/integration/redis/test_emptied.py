@@ -47,7 +47,7 @@ class TestEmptied(redis_harness.TestCase):
         super().setUp()
         self.redis = self.use(RedisServer())
         self.proxy = self.use(Proxy(self.redis.port))
-        self.knowing = self.replica(self.proxy.url, harness.LONG_LEASES)
+        self.knowing = self.replica(self.proxy.url)
         for silo_id in ("cordoned", "free", "gone"):
             register(self.knowing, silo_id)
         for silo_id in ("cordoned", "gone"):
@@ -74,7 +74,7 @@ class TestEmptied(redis_harness.TestCase):
 
     def test_what_operators_set_comes_back_and_what_is_newer_stays(self):
         self.redis.cli("FLUSHALL")
-        fresh = self.replica(self.redis.url, harness.LONG_LEASES)
+        fresh = self.replica(self.redis.url)
         register(fresh, "cordoned")
         register(fresh, "free")
         labels = {"silo": {"labels": {"rack": "7"}}}
@@ -92,7 +92,7 @@ class TestEmptied(redis_harness.TestCase):
 
     def test_a_short_history_still_shows_how_it_began(self):
         self.redis.cli("FLUSHALL")
-        fresh = self.replica(self.redis.url, harness.LONG_LEASES, "--history-changes=1")
+        fresh = self.replica(self.redis.url, "--history-changes=1")
         for i in range(3):
             register(fresh, f"new{i}")
         self.come_back()
@@ -100,7 +100,7 @@ class TestEmptied(redis_harness.TestCase):
 
     def test_the_same_comes_back_where_the_knowing_tracker_is_first(self):
         self.redis.cli("FLUSHALL")
-        fresh = self.replica(self.redis.url, harness.LONG_LEASES)
+        fresh = self.replica(self.redis.url)
         self.come_back()
         register(fresh, "cordoned")
         register(fresh, "free")

@@ -23,7 +23,7 @@ class TestFailover(redis_harness.TestCase):
         super().setUp()
         redis = self.use(RedisServer())
         self.links = [self.use(Proxy(redis.port)) for _ in range(2)]
-        self.one, self.two = (self.replica(link.url, harness.LONG_LEASES) for link in self.links)
+        self.one, self.two = (self.replica(link.url) for link in self.links)
         self.both = [self.one.grpc, self.two.grpc]
         for number, endpoint in enumerate(self.both, 1):
             self.ask(f"silo register s{number} --address s{number}:1 --type Order={number}.0.0", endpoint)

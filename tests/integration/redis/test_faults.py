@@ -37,7 +37,7 @@ def found(server, actor_type, **wanted):
     return [silo.silo_id for silo in answer.silos], answer
 
 
-class TestFaults(redis_harness.TestCase):
+class TestFaults(redis_harness.FaultCase):
     def replicas(self, redis, count=2, *args):
         return [self.replica(redis.url, *FAST, *args) for _ in range(count)]
 

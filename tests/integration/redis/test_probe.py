@@ -16,7 +16,7 @@ class TestProbe(redis_harness.TestCase):
     def setUp(self):
         super().setUp()
         self.redis = self.use(RedisServer())
-        self.server = self.replica(self.redis.url, harness.LONG_LEASES)
+        self.server = self.replica(self.redis.url)
         for name in ("old", "old-2"):
             self.register(name, "1.0.0")
         self.control("rollout", "start", "Order", "2.0.0", "--steps=50%,100%", "--step-time=1h")
@@ -55,7 +55,7 @@ class TestProbe(redis_harness.TestCase):
         self.assert_nothing_changes("1s")
 
     def test_a_silo_has_twelve_checks_to_register_in_an_empty_store(self):
-        self.server = self.serve(harness.LONG_LEASES)
+        self.server = self.serve()
         self.assertEqual(NOT_FOUND, self.probe("held"))
         self.assertEqual([DONE] * 12, [self.probe("old") for _ in range(12)])
         self.register("old", "1.0.0")

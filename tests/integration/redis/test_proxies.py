@@ -13,7 +13,7 @@ class TestProxies(redis_harness.TestCase, DrainCase):
     def setUp(self):
         super().setUp()
         redis = self.use(RedisServer())
-        self.one, self.two = (self.start(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        self.one, self.two = (self.start(store=redis.url) for _ in range(2))
         self.register(self.one, "old")
         rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order"}],
                    "steps": [{"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000}]}

@@ -78,7 +78,7 @@ class TestWords(redis_harness.TestCase):
 
     def test_a_frequent_error_has_one_line_and_hides_no_other(self):
         redis = self.use(RedisServer())
-        server = self.replica(redis.url, harness.LONG_LEASES)
+        server = self.replica(redis.url)
         server.curl("POST", "/v1/silos", SILO)
         redis.cli("ACL", "SETUSER", "default", "-zmscore")
         for _ in range(20):
@@ -89,7 +89,7 @@ class TestWords(redis_harness.TestCase):
 
     def test_a_replica_that_ends_each_connection_is_not_logged_each_time(self):
         redis = self.use(RedisServer())
-        server = self.replica(redis.url, harness.LONG_LEASES)
+        server = self.replica(redis.url)
         server.curl("POST", "/v1/silos", SILO)
         redis.cli("REPLICAOF", "127.0.0.1", harness.free_port())
         until(lambda: server.log().count('connected" connection="records of default"') > 6, what="six new connections")
@@ -99,7 +99,7 @@ class TestWords(redis_harness.TestCase):
 
     def test_what_the_tracker_handles_by_itself_is_no_warning(self):
         redis = self.use(RedisServer("--rename-command", "CONFIG", ""))
-        server = self.replica(redis.url, harness.LONG_LEASES, "--log-level=debug")
+        server = self.replica(redis.url, "--log-level=debug")
         server.curl("POST", "/v1/silos", SILO)
         redis.cli("SCRIPT", "FLUSH")
         self.assertEqual(server.curl("POST", "/v1/silos/s1/heartbeat", {}).status, 200)
@@ -133,7 +133,7 @@ class TestWords(redis_harness.TestCase):
 
     def test_the_status_names_the_command_of_a_refused_write(self):
         redis = self.use(RedisServer())
-        server = self.replica(redis.url, harness.LONG_LEASES)
+        server = self.replica(redis.url)
         server.curl("POST", "/v1/silos", SILO)
         redis.cli("ACL", "SETUSER", "default", "-xadd")
         self.assertEqual(server.curl("DELETE", "/v1/silos/s1").status, 503)
@@ -145,7 +145,7 @@ class TestRenewals(redis_harness.TestCase):
 
     def start(self, *redis_args):
         self.redis = self.use(RedisServer(*redis_args))
-        self.server = self.replica(self.redis.url, harness.LONG_LEASES, "--min-lease-ttl=1s")
+        self.server = self.replica(self.redis.url, "--min-lease-ttl=1s")
         self.assertEqual(self.server.curl("POST", "/v1/silos", SILO).status, 200)
 
     def await_writes(self, code, server=None):
@@ -233,7 +233,7 @@ class TestRenewals(redis_harness.TestCase):
         ports = itertools.count(1)
         self.start()
         self.redis.cli(*documented_user("qvt", "secret"), "-zmscore")
-        limited = self.replica(f"redis://qvt:secret@{self.redis.address}", harness.LONG_LEASES)
+        limited = self.replica(f"redis://qvt:secret@{self.redis.address}")
         until(register_and_check, what="the failed check")
         self.assertEqual(self.server.curl("GET", "/readyz/writes").status, 200)
 

@@ -4,7 +4,7 @@
 import re
 import subprocess
 
-from imports import harness
+import imports  # noqa: F401
 import redis_harness
 from redis_harness import RedisServer, until
 
@@ -15,8 +15,8 @@ class TestRollouts(redis_harness.TestCase):
     def setUp(self):
         super().setUp()
         self.redis = self.use(RedisServer())
-        self.one = self.replica(self.redis.url, harness.LONG_LEASES)
-        self.two = self.replica(self.redis.url, harness.LONG_LEASES)
+        self.one = self.replica(self.redis.url)
+        self.two = self.replica(self.redis.url)
 
     def post(self, path, body, server=None):
         answer = (server or self.one).curl("POST", path, body)

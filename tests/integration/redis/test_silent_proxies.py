@@ -22,8 +22,8 @@ class SilentProxies(redis_harness.TestCase, DrainCase):
 
     def test_each_tracker_names_a_silent_proxy_unless_it_was_paused_itself(self):
         redis = self.use(RedisServer())
-        told, other = (self.start(harness.LONG_LEASES, store=redis.url) for _ in range(2))
-        alone, paused = (self.serve(harness.LONG_LEASES) for _ in range(2))
+        told, other = (self.start(store=redis.url) for _ in range(2))
+        alone, paused = (self.serve() for _ in range(2))
         for tracker in (paused, alone, told):
             self.register(tracker, "a")
         until(lambda: other.curl("GET", "/v1/silos/a").status == 200)

@@ -20,7 +20,7 @@ def decide(server):
     return server.curl("PUT", "/v1/clusters/other/policy", {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}})
 
 
-class TestSentinel(redis_harness.TestCase):
+class TestSentinel(redis_harness.FaultCase):
     def deploy(self, *args):
         """A master with a replica that logs in as `link`, watched by three Sentinels; the url."""
         self.master = self.use(RedisServer(*args))
@@ -134,7 +134,7 @@ class TestSentinel(redis_harness.TestCase):
             self.replica("redis+sentinel://127.0.0.1:1/m", "--redis-sentinel-password-file", "/dev/null")
 
 
-class TestCluster(redis_harness.TestCase):
+class TestCluster(redis_harness.FaultCase):
     def test_a_cluster_is_made_though_another_node_has_its_slot(self):
         nodes = self.use(RedisCluster())
         server = self.replica(nodes.url)
@@ -181,7 +181,7 @@ class TestCluster(redis_harness.TestCase):
         self.assertEqual(load.judge(), [])
 
 
-class TestWait(redis_harness.TestCase):
+class TestWait(redis_harness.FaultCase):
     def test_a_write_that_too_few_redis_replicas_have_is_uncertain_and_stands(self):
         master = self.use(RedisServer())
         server = self.replica(master.url, "--redis-wait", "1", "--redis-timeout", "300ms")

@@ -74,7 +74,7 @@ class TestVotes(VotesCase):
         self.assertEqual("fresh requests: so far, " + PAY_FAILS, self.progress()["waitsFor"])
         self.assertEqual("LAST_STEP", self.stage())
 
-        first, second = self.server, self.start(harness.LONG_LEASES, store=redis.url)
+        first, second = self.server, self.start(store=redis.url)
 
         def vote():
             self.server = second
@@ -166,7 +166,7 @@ class TestVotes(VotesCase):
         self.begin(store=redis.url)
         self.beat("old", 60, methods=[votes("Pay", 60)])
         self.beat("new", 4, methods=[votes("Pay", 4, 500)])
-        first, self.server = self.server, self.start(harness.LONG_LEASES, store=redis.url)
+        first, self.server = self.server, self.start(store=redis.url)
         self.until_row("Order.Pay")
         self.beat("new", 4, methods=[votes("Pay", 4, 500, first=3)])
         self.server = first
@@ -180,7 +180,7 @@ class TestVotes(VotesCase):
         self.begin([step(50, "0s"), step(100)], redis.url, requireComparison=True)
         self.assertTrue(self.beat_first_answers("old", 60, 320)["readsFirstTimes"])
 
-        self.server = self.start(harness.LONG_LEASES, store=redis.url)
+        self.server = self.start(store=redis.url)
         self.until_row("Order.Get")
         rollout = self.until_state("ROLLED_BACK", lambda: self.beat("old") and self.beat_first_answers("new", 20, 640))
         self.assertEqual("First answers of Order.Get took 640 ms or more for 20 of 20 actors, against 0 of 60",

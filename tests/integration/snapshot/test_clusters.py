@@ -11,7 +11,7 @@ from tracker import clusters, modes, register, set_policy
 
 class Clusters(tracker.TestCase):
     def test_list_shows_silos_revision_and_age(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         self.assertEqual({}, clusters(server))
         register(server, "a", "blue")
         register(server, "b", "blue")
@@ -57,7 +57,7 @@ class Clusters(tracker.TestCase):
 
 class Deleting(tracker.TestCase):
     def test_a_cluster_with_living_silos_stays_unless_forced(self):
-        server = self.serve(harness.LONG_LEASES)
+        server = self.serve()
         register(server, "a", "blue")
         self.assertIn("CLUSTER_IN_USE", self.ctl_fails(REFUSED, server, "cluster", "delete", "blue"))
         self.assertIn("blue", clusters(server))
@@ -86,7 +86,7 @@ class Deleting(tracker.TestCase):
 
     def test_a_second_tracker_and_its_watchers_learn_of_it(self):
         redis = self.use(RedisServer())
-        first, second = (self.serve(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        first, second = (self.serve(store=redis.url) for _ in range(2))
         set_policy(first, "Order", "MINOR", "blue")
         until(lambda: "blue" in clusters(second))
         with second.changes("/v1/clusters/blue/watch") as watch:
@@ -99,7 +99,7 @@ class Deleting(tracker.TestCase):
 
     def test_redis_keeps_nothing_of_it(self):
         redis = self.use(RedisServer())
-        first, second = (self.serve(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        first, second = (self.serve(store=redis.url) for _ in range(2))
         register(first, "a", "blue")
         set_policy(first, "Order", "MINOR", "blue")
         until(lambda: "blue" in clusters(second))
@@ -114,7 +114,7 @@ class Deleting(tracker.TestCase):
 
     def test_sqlite_keeps_nothing_of_it(self):
         path = f"{self.folder}/qvt.db"
-        server = self.serve(harness.LONG_LEASES, store=f"sqlite:{path}")
+        server = self.serve(store=f"sqlite:{path}")
         register(server, "a", "blue")
         set_policy(server, "Order", "MINOR", "green")
         self.ctl_ok(server, "cluster", "delete", "blue", "--force")

@@ -18,7 +18,7 @@ class SnapshotTestCase(tracker.TestCase):
         self.file = f"{self.folder}/snapshot"
 
     def over_sqlite(self, name="qvt"):
-        return self.serve(harness.LONG_LEASES, store=f"sqlite:{self.folder}/{name}.db")
+        return self.serve(store=f"sqlite:{self.folder}/{name}.db")
 
     def over_redis(self):
         return self.serve(harness.LONG_LEASES, store=self.use(RedisServer()).url)
@@ -63,7 +63,7 @@ class Moves(SnapshotTestCase):
     def test_what_was_acknowledged_before_is_saved(self):
         """Two trackers over one Redis: one takes writes all the time, the other one saves."""
         redis = self.use(RedisServer())
-        writer, saver = (self.serve(harness.LONG_LEASES, store=redis.url) for _ in range(2))
+        writer, saver = (self.serve(store=redis.url) for _ in range(2))
         acknowledged, ends = [], threading.Event()
 
         def write():

@@ -83,11 +83,11 @@ class Stock(harness.TestCase):
 
     def meet(self, name, make):
         command, more = make()
-        plain = self.serve(harness.LONG_LEASES)
+        plain = self.serve()
         self.expect_all(command, more, name, plain, plain.grpc, "")
         authority = certificates.Authority(self.folder, "Test authority")
         files = authority.sign("server", dns=["localhost"])
-        secure = self.serve(harness.LONG_LEASES, "--tls-cert", files.certificate, "--tls-key", files.key)
+        secure = self.serve("--tls-cert", files.certificate, "--tls-key", files.key)
         self.expect_all(command, more, name, secure, secure.grpc, authority.files.certificate)
 
     def test_python(self):
@@ -104,7 +104,7 @@ class Stock(harness.TestCase):
 
     def test_go_silo_of_the_examples(self):
         command, _ = make_go(harness.ROOT / "examples/go/silo.go", "silo")
-        server = self.serve()
+        server = self.serve(long_leases=False)
         example_calls.begin_to_count(server)
         silo = harness.LineStream(subprocess.Popen([*command, server.grpc, "go-1", "11114"], stdout=subprocess.PIPE))
         self.addCleanup(silo.close)

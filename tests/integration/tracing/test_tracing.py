@@ -15,7 +15,7 @@ from redis_harness import RedisServer, harness  # noqa: E402
 TRACE = "00-0123456789abcdef0123456789abcdef-00000000000000a1-01"
 OTHER = "00-fedcba9876543210fedcba9876543210-00000000000000b2-00"
 SILO = {"silo": {"siloId": "s1", "address": "127.0.0.1", "port": 1}}
-FLAGS = ("--log-format=json", harness.LONG_LEASES)
+FLAGS = ("--log-format=json",)
 DEBUG = (*FLAGS, "--log-level=debug")
 
 

@@ -66,9 +66,9 @@ class Story(redis_harness.TestCase):
         flags = self.tokens.tracker_flags
         if self.on_redis:
             url = self.use(redis_harness.RedisServer()).url
-            self.tracker, self.operators_tracker = self.replica(url, *flags), self.replica(url, *flags)
+            self.tracker, self.operators_tracker = (self.replica(url, *flags, long_leases=False) for _ in range(2))
         else:
-            self.tracker = self.operators_tracker = self.serve(*flags, store=self.sqlite())
+            self.tracker = self.operators_tracker = self.serve(*flags, store=self.sqlite(), long_leases=False)
 
         self.addCleanup(self.end_processes)
         self.deployer = self.use(Deployer(start=self.start_build, stop=self.stop_build))

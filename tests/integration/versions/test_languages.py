@@ -62,7 +62,7 @@ class Example(Story):
 
     def serve(self, **_):
         """The tracker loses its data in a restart. The short cache time only shortens the drains."""
-        return super().serve("--cache-ttl=3s", store="memory")
+        return super().serve("--cache-ttl=3s", store="memory", long_leases=False)
 
     def start_silo(self, service, version, number, in_service=True, endpoints=None):
         silo_id = f"{service}-{version}-{number}"

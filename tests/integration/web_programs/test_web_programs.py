@@ -48,7 +48,7 @@ class Site(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.assertTrue((HERE / "node_modules").is_dir(), f"run `npm ci --ignore-scripts` in {HERE}")
-        self.server = self.serve("--cache-ttl=1s")
+        self.server = self.serve("--cache-ttl=1s", long_leases=False)
         self.qvtctl = [harness.QVTCTL, *self.ctl_flags, f"--endpoint={self.server.grpc}"]
         self.processes = {}
         self.ports = {name: harness.free_port() for name in ("restarted", "reloaded")}
@@ -143,7 +143,7 @@ class Story:
         self.processes["old-1"].terminate()
         self.wait_for_end("old-1")
 
-        self.ctl("policy", "set", "site", "--steps=50%:approval,100%:1s")
+        self.ctl("policy", "set", "site", "--steps=50%:approval,100%:1s", "--tolerate-latency=10s")
         self.start_silos("new", "new-1", "new-2", "new-3")
         self.add_users_until_used("new-1", "new-2", "new-3")
         self.ctl("rollout", "approve", "site")
