@@ -1,13 +1,21 @@
 #!/usr/bin/env bash
 # Builds the images, or runs the tests of images, compose files, manifests and the chart.
-# usage: run.sh build|test|soak|soak-compose|all-compose
-# soak runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release.
-# soak-compose runs the long stories of releases with Compose, and all-compose adds the short ones.
+# usage: run.sh COMMAND
+#   build            builds the images
+#   build-for-tests  builds the images with the tag of the tests, and installs their Compose
+#   test-recipes     runs the tests that CI has: the image, the recipe for C silos, and a release of a web service
+#   test             runs all short tests, also those of Kubernetes
+#   soak             runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release
+#   soak-compose     runs the long stories of releases with Compose
+#   all-compose      runs the long and the short stories of releases with Compose
+#   list COMMAND     prints the test files of that command
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 logs=build/log/docker
+# The tests mostly wait. But if more of them start containers at once, they slow each other down on two cores.
+side_by_side=2
 
 if docker compose version >/dev/null 2>&1; then
     compose="docker compose"
@@ -63,13 +71,35 @@ install_compose() {
     install_from_conda_forge compose docker-compose docker-compose=5
 }
 
+# The user's own images stay as they are, because the tests have a tag of their own.
+build_for_tests() {
+    export QVT_TAG=test QVT_COMPOSE=$compose
+    install_compose
+    build_all
+}
+
+# list_files COMMAND: the slowest files come first, so that they start first
+list_files() {
+    case $1 in
+    test-recipes) printf '%s\n' tests/docker/test_{silos,release,single,static,files}.py ;;
+    test) printf '%s\n' tests/docker/{kubernetes*_test,test_habits,test_*}.py | awk '!seen[$0]++' ;;
+    soak) echo tests/docker/kubernetes_rollout_soak.py ;;
+    soak-compose) printf '%s\n' tests/docker/{compose,silos}_soak.py ;;
+    all-compose) printf '%s\n' tests/docker/{compose_soak,silos_soak,test_habits,test_release,test_agent,test_silos}.py ;;
+    esac
+}
+
 # run_tests FILE...: runs each file with its output in a log of its own. An empty file beside the log marks that it passed.
 run_tests() {
-    local file log
+    local file log begin
     for file in "$@"; do
         log=$logs/${file##*/}.log
+        begin=$SECONDS
         if /usr/bin/python3 -B "$file" >"$log" 2>&1; then
             touch "$log.passed"
+            echo "ok    $file ($((SECONDS - begin)) s)"
+        else
+            echo "FAIL  $file ($((SECONDS - begin)) s)"
         fi
     done
 }
@@ -117,39 +147,23 @@ forget_results() {
     done
 }
 
-run_all_tests() {
-    # The tests mostly wait. But if too many start containers at once, they slow each other down on two cores.
-    local side_by_side=3 longest=tests/docker/test_habits.py file
-    local kubernetes=(tests/docker/kubernetes*_test.py) others=(tests/docker/test_*.py)
+# run_files_of COMMAND
+run_files_of() {
+    local file kubernetes others
+    mapfile -t kubernetes < <(list_files "$1" | grep /kubernetes)
+    mapfile -t others < <(list_files "$1" | grep -v /kubernetes)
     forget_results "${kubernetes[@]}" "${others[@]}"
     # Even if this script ends early, the tests need the daemon to remove their containers.
     trap wait EXIT
 
-    start_tests "$longest"
     # These use one subnet, so they run one after the other.
     start_tests "${kubernetes[@]}"
     for file in "${others[@]}"; do
-        [ "$file" = "$longest" ] || start_tests "$file"
+        start_tests "$file"
     done
 
     wait
     report "${kubernetes[@]}" "${others[@]}"
-}
-
-# run_compose_tests FILE...
-run_compose_tests() {
-    local side_by_side=2 file
-    export QVT_TAG=test QVT_COMPOSE=$compose
-    install_compose
-    build_all
-    forget_results "$@"
-    trap wait EXIT
-
-    for file in "$@"; do
-        start_tests "$file"
-    done
-    wait
-    report "$@"
 }
 
 # Tests source this script for its functions.
@@ -160,29 +174,29 @@ build)
     export QVT_TAG=${QVT_TAG:-latest}
     build_all
     ;;
+build-for-tests) build_for_tests ;;
 test)
-    # The user's own images of that name stay as they are.
-    export QVT_TAG=test
-    install_compose
     install_kubernetes
-    build_all
-    export QVT_COMPOSE=$compose
+    build_for_tests
     ./dev build qvtd qvtctl >/dev/null
-    run_all_tests
+    run_files_of "$1"
     ;;
 soak)
     install_kubernetes
-    /usr/bin/python3 -B tests/docker/kubernetes_rollout_soak.py
+    run_files_of "$1"
     ;;
-soak-compose)
-    run_compose_tests tests/docker/{compose_soak,silos_soak}.py
+test-recipes | soak-compose)
+    build_for_tests
+    run_files_of "$1"
     ;;
 all-compose)
     logs=$logs/all-compose
-    run_compose_tests tests/docker/{compose_soak,silos_soak,test_habits,test_release,test_agent,test_silos}.py
+    build_for_tests
+    run_files_of "$1"
     ;;
+list) list_files "${2-}" ;;
 *)
-    echo "usage: $0 build|test|soak|soak-compose|all-compose" >&2
+    echo "usage: $0 build|build-for-tests|test-recipes|test|soak|soak-compose|all-compose|list COMMAND" >&2
     exit 2
     ;;
 esac

@@ -1,25 +1,33 @@
 # The parts of `./dev soak`: the proofs that take too long for CI. ./dev sources this file, and lends it its functions.
 # shellcheck shell=bash disable=SC2154 # ./dev sets the variables
 
+# shellcheck source=tests/suites.sh
+source "$root/tests/suites.sh"
+
 # The function soak_NAME runs the part NAME. The weekly workflow reads the first column.
 list_parts() {
     cat <<'TEXT'
 simulation  8,200 stories of a whole cluster under faults
 mutants     plants faults in the product, which the simulation must find
-models      searches the large models of homes, and takes each of their rules back
+models      searches the models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
 versions    takes real silos and callers through written and random upgrades and rollbacks
 races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
-long        the other long tests: the guard's worlds, demos, floods, drains, and gRPC for C++
+proxy       the tests of the proxy and of web services that CI leaves out
+long        the other long tests: the guard's worlds, demos, floods, other languages, and qvt in other CMake projects
+load        CI's tests of whole programs, while other processes keep all cores busy
 clang       the analyzer for all files, and the unit tests compiled by clang
 arm64       a cross build, and some suites under qemu-user
 debian12    the README's first commands in a bare Debian 12; needs root
-releases    programs and data of the five oldest releases beside today's
+debian13    the same in a bare Debian 13, whose compiler also builds the long tests; needs root
+packages    the Debian packages, the archive, and the sources with musl's headers
+releases    programs and data of all earlier releases beside today's
 redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
-dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
+dotnet      the NuGet packages, upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
+docker      all short tests of the images, the Compose files, the manifests and the chart
 kubernetes  long releases with the controllers of Kubernetes
 compose     long releases of web services and C silos with Compose, on the machine's engine and on that of Debian 13
 systemd     releases, reboots and power cuts on an emulated host; needs root
@@ -57,13 +65,16 @@ soak_mutants() {
 
 soak_models() {
     local searches
+    require configure-asan configure asan
+    suite model-small asan -L models
+
     for searches in rules large; do
         in_background check "model-$searches" "$root/tests/model/check.sh" "$root/build/model/$searches" "$searches"
     done
 }
 
 soak_homes() {
-    require build-asan build asan
+    build_long_tests
     suite "homes-proofs-$QVT_SEED" asan -L homes
 }
 
@@ -79,7 +90,7 @@ soak_races() {
 
 # This test keeps both cores of a small machine busy, so no other test runs beside it.
 soak_caches() {
-    require build-asan build asan
+    build_long_tests
     suite caches asan -L caches
 }
 
@@ -93,10 +104,32 @@ soak_fuzz() {
     done
 }
 
+soak_proxy() {
+    build_long_tests
+    suite proxy-tests asan -j "$places" -L soak -L proxy
+}
+
 soak_long() {
-    require npm-web-programs npm_install "$root/tests/integration/web_programs"
-    require build-asan build asan
-    suite soak-tests asan -L soak -LE 'homes|versions|caches'
+    build_long_tests
+    test_long soak -L soak -LE 'models|homes|versions|caches|proxy'
+}
+
+# Runs a command while each core also has a process that computes without a pause.
+under_load() {
+    local core spinners=()
+    for ((core = 0; core < jobs; core++)); do
+        setpriv --pdeathsig KILL sh -c 'while :; do :; done' &
+        spinners+=($!)
+    done
+
+    "$@"
+    kill "${spinners[@]}"
+}
+
+# Some faults of the product show only if a process is delayed.
+soak_load() {
+    build_long_tests
+    under_load suite tests-under-load asan -j "$places" -L long -L waiting -LE soak
 }
 
 soak_clang() {
@@ -119,17 +152,19 @@ soak_arm64() {
     check arm64-programs "$root/tests/packaging/arm64.sh" test
 }
 
-soak_debian12() {
+# $1: the version of Debian
+test_bare_debian() {
     [ "$(id -u)" = 0 ] || skip_part "only root can install a Debian into a folder"
-    check fresh-debian-12 fresh_command 12
+    check "debian-$1" "$root/dev" fresh "$1" --all
 }
 
+soak_debian12() { test_bare_debian 12; }
+soak_debian13() { test_bare_debian 13; }
+soak_packages() { test_packages; }
+
 soak_releases() {
-    local release
     require build-release build release
-    for release in 59506a1 de8478f ca7bfb4 98141e6 d63d2b7; do
-        check "before-$release" test_optimised "before/test_$release.py"
-    done
+    test_releases "${releases[@]}"
 }
 
 soak_redis() {
@@ -150,9 +185,12 @@ soak_haproxy() {
 
 soak_dotnet() {
     require build-tracker build release qvtd qvtctl
+    dotnet_suite dotnet-slow-tests test-slow
     dotnet_suite dotnet-soak soak
     dotnet_suite dotnet-oldest-orleans test-oldest
 }
+
+soak_docker() { check docker in_docker test; }
 
 soak_kubernetes() {
     require build-tracker build release qvtd qvtctl

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
+# usage: run.sh build | pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -46,6 +46,7 @@ run_tests() {
 prove_cells() { /usr/bin/python3 -B "$root/tests/integration/failures/prove.py" --at-once 2 "$1"; }
 
 case ${1-} in
+build) build "$here/qvt.slnx" ;;
 pack)
     build "$here/Quark.Version.Orleans"
     dotnet pack "$here/Quark.Version.Client" --no-build --verbosity quiet
@@ -77,7 +78,7 @@ demo)
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
+    echo "usage: $0 build | pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
     exit 2
     ;;
 esac

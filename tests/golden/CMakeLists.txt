@@ -69,16 +69,17 @@ endif()
 
 set(plugin "$<TARGET_FILE:protoc-gen-qvt>")
 qvt_script_test(golden_output COMMAND tests/golden/compare.sh ${plugin} NEEDS protoc-gen-qvt)
-foreach(name IN ITEMS descriptors fingerprints errors names)
+foreach(name IN ITEMS descriptors fingerprints errors)
     qvt_script_test(generator_${name} COMMAND tests/golden/${name}.py ${plugin} NEEDS protoc-gen-qvt)
 endforeach()
+qvt_script_test(generator_names COMMAND tests/golden/names.py ${plugin} NEEDS protoc-gen-qvt SERIAL)
 
 # HAProxy's configuration, as qvtctl writes it.
 qvt_script_test(golden_haproxy COMMAND ${QVT_PYTHON} tests/golden/haproxy/compare.py "$<TARGET_FILE:qvtctl>" NEEDS qvtctl)
 
 # The checked-in files are what `./dev generate` writes.
 qvt_script_test(generated_by_qvt COMMAND tests/golden/generated.sh own ${plugin} NEEDS protoc-gen-qvt LABELS generated)
-qvt_script_test(generated_by_others COMMAND tests/golden/generated.sh all ${plugin} LABELS generated long MAY_SKIP)
+qvt_script_test(generated_by_others COMMAND tests/golden/generated.sh all ${plugin} LABELS generated long computing MAY_SKIP)
 qvt_script_test(generated_chart_files COMMAND tools/chart_files.sh --check LABELS generated)
 qvt_script_test(generated_libqvt_reference COMMAND ${QVT_PYTHON} tools/reference.py --check LABELS generated)
 qvt_script_test(generated_qvtctl_reference COMMAND ${QVT_PYTHON} tools/qvtctl_reference.py --check "$<TARGET_FILE:qvtctl>"

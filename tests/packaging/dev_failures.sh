@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # A failed test fails ./dev and .ci/run, also if it passes when it is repeated. The repetition has the same seed.
-# A failed part fails the soak, and the other parts still run.
+# A failed part fails the soak, and the other parts still run. Each run reports its times, and a slow run only warns.
 set -euo pipefail
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work"/build/{log,sample} "$work/.ci"
+mkdir -p "$work"/build/{log,sample}
 export QVT_SEED=42
 
 fail() {
@@ -60,6 +60,8 @@ QVT_SEED='' quick_tests >"$work/out" 2>&1 || fail "good tests failed"
 must_fail in_dev suite tests sample
 says 'rare passed alone'
 says 'rare_and_broken fails alone too'
+says '^ *[0-9]* s  good, in tests$'
+says '^ *[0-9]* s  rare_and_broken, in tests$'
 says '^checks: 0 passed, 1 failed$'
 
 ! in_dev suite tests sample -L unknown >"$work/out" 2>&1 || fail "a suite without tests passed"
@@ -102,9 +104,26 @@ diff <(cut -d' ' -f1 "$work/out") <(sed -n 's/^soak_\([a-z0-9]*\)().*/\1/p' test
 ! ./dev soak fuzz fuss >"$work/out" 2>&1 || fail "the soak took an unknown part"
 says "no part 'fuss'"
 
-cp .ci/run "$work/.ci/run"
+# in_ci SECONDS: runs .ci/run with fails_once as ./dev, and with the sample as its long tests. The builds seem to take that long.
+in_ci() {
+    bash -c 'source .ci/run; root=$0 dotnet=true build_seconds=$1
+        build_for_ci() { SECONDS=$((SECONDS + build_seconds)); }
+        test_long() { suite long sample -R good; }
+        test_unsanitized() { :; }
+        test_optimised() { :; }
+        in_docker() { seq -f "ok    file (%g s)" 100 130; echo "  Passed Tests.Slow(a: 1) [3 m 5 s]"; }
+        run_ci' "$work" "$1" >"$work/out" 2>&1
+}
+
 cp "$work/fails_once" "$work/dev"
 rm "$work/seeds"
-! "$work/.ci/run" >"$work/out" 2>&1 || fail "CI passed although its first step failed"
-says '^# ./dev test --all$'
-[ "$(tail -n 1 "$work/out")" = 'FAIL  ./dev lint' ] || fail "CI does not end with the step that failed"
+! in_ci 0 || fail "CI passed although its first check failed"
+says '^ *[0-9]* s  ok    docker-recipes$'
+tail -n 2 "$work/out" | grep -q '^FAIL  linters ' || fail "CI does not end with the check that failed"
+! grep -q '^warning' "$work/out" || fail "CI warns of a quick run"
+
+in_ci 3600 || fail "CI failed because it was slow"
+says '^warning: the aim is 45 minutes'
+says '^   185 s  Tests.Slow(a: 1), in docker-recipes$'
+says '^   112 s  file, in '
+[ "$(grep -c ' s  .*, in ' "$work/out")" = 20 ] || fail "CI does not list twenty tests"

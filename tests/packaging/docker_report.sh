@@ -14,7 +14,7 @@ fail() {
     exit 1
 }
 
-run_all() { bash -c 'source "$1/docker/run.sh"; run_all_tests' sample "$work" >"$work/out" 2>&1; }
+run_all() { bash -c 'source "$1/docker/run.sh"; run_files_of test' sample "$work" >"$work/out" 2>&1; }
 
 for name in kubernetes_a_test kubernetes_b_test test_habits test_z; do
     echo "print('$name OK')" >"$work/tests/docker/$name.py"

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Follows the README in a bare Debian: `./dev run`, the commands with curl, and `./dev test`.
 
-usage: fresh_machine.py 12|13
+usage: fresh_machine.py 12|13 [--all]    --all also compiles the long tests
 
 The Debian is a folder, which mmdebstrap fills from $QVT_DEBIAN_MIRROR or from Debian's own mirror. It has the essential
 packages, apt and sudo. An ordinary user runs the commands there, in a copy of the sources without git's history.
@@ -89,6 +89,7 @@ class Machine:
 
 class FreshMachine(manual.Reader):
     version = None
+    compiles_all = False
 
     def setUp(self):
         super().setUp()
@@ -125,7 +126,7 @@ class FreshMachine(manual.Reader):
 
         self.assertEqual(0, tests.wait(), ending)
         self.assertNotIn("did not run", ending)
-        print(next(line for line in ending.splitlines() if line.startswith("100% tests passed")))
+        print("\n".join(line for line in ending.splitlines() if "passed" in line.lower()))
 
     def build_the_long_tests(self):
         build = self.start("cmake", "--build", "build/asan", "--", "-k", "0")
@@ -147,9 +148,13 @@ class FreshMachine(manual.Reader):
 
         self.assertLess(sum(added.values()) / 1e6, TEST_PACKAGES_MB_MAX)
         self.assertEqual(set(), HEAVY_PACKAGES & set(self.machine.packages()))
-        self.build_the_long_tests()
+        if self.compiles_all:
+            self.build_the_long_tests()
 
 
 if __name__ == "__main__":
     FreshMachine.version = sys.argv.pop(1)
+    if "--all" in sys.argv:
+        sys.argv.remove("--all")
+        FreshMachine.compiles_all = True
     harness.main()

@@ -16,21 +16,27 @@
 #       QVT_LIB_DIR (lib/), QVT_TEST_BIN_DIR and QVT_SOURCE_DIR in its environment.
 #       A quick test lists the programs that it runs in NEEDS. With MAY_SKIP, the exit code 77 means that it cannot run here.
 #
+#   qvt_test_cost(<test> <seconds> [PROCESSORS <count>])
+#       For a slow or heavy test of the current folder. CTest starts the tests with the most seconds first.
+#       The test takes the places of <count> ordinary tests. An ordinary test uses up to about 0.4 cores.
+#
 #   qvt_fuzz(<name> SOURCES <file>... [LINK <target>...])
 #       A target that defines LLVMFuzzerTestOneInput. The fuzz preset makes fuzz_<name> of it; every other build a
 #       test that replays tests/fuzz/corpus/<name>/*.
 #
-# Each test has one of four labels, which says when it runs:
+# These labels say when a test runs:
 #
 #   quick    in `./dev test`. This is the default. The target quick_tests builds what these tests need.
-#   long     in `./dev test --all`. This is the default for a test with the label `integration`, `conformance` or `slow`.
-#   soak     in `./dev soak`
+#   long     in CI and `./dev test --all`. This is the default for a test with the label `integration`, `conformance` or `slow`.
+#   soak     in `./dev soak`, and not in CI. If the test also has the label `long`, `./dev test --all` runs it too.
 #   lint     in `./dev lint`
 #
+# The target long_tests builds the CUnit programs and the NEEDS of all tests that are not quick.
 # docs/internals/testing.md lists the other labels. The tests of a folder also get the labels in QVT_FOLDER_LABELS.
 
 if(QVT_TESTS)
     add_custom_target(quick_tests)
+    add_custom_target(long_tests)
 endif()
 
 # Debian's own Python, because it has the modules of Debian's packages.
@@ -97,8 +103,14 @@ function(qvt_set_test_properties name labels timeout)
             list(APPEND labels quick)
         endif()
     endif()
+    if(labels MATCHES "(^|;)(long|soak)(;|$)" AND NOT "computing" IN_LIST labels)
+        list(APPEND labels waiting)
+    endif()
+
     if(ARGN AND "quick" IN_LIST labels)
         add_dependencies(quick_tests ${ARGN})
+    elseif(ARGN)
+        add_dependencies(long_tests ${ARGN})
     endif()
 
     # Ends what hangs. A machine that is busy with something else takes several times as long as one that is not.
@@ -139,6 +151,10 @@ function(qvt_script_test name)
     if(arg_MAY_SKIP)
         set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
     endif()
+endfunction()
+
+function(qvt_test_cost name seconds)
+    set_tests_properties(${name} PROPERTIES COST ${seconds} ${ARGN})
 endfunction()
 
 # Adds a label to tests of the current folder that exist already.

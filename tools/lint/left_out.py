@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Checks that CI or the soak runs each Python test, and that they would run a new class in any test file.
+"""Checks that CI or the soak runs each test of CTest, each Python test, and each check of `./dev test --all`.
+It also checks that they would run a new class in any test file of Python.
 
 usage: left_out.py BUILD_DIR    CMake must have configured that folder with all tests
 """
@@ -11,15 +12,15 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
+from plans import Plan, list_tests, read_plan
 from python_tests import Module, has_tests, read_modules
-from sources import all_files
 
 # tests/support/side_by_side.py finds these files and imports them.
 DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py")
-# docker/run.sh finds these files and runs them.
-IN_DOCKER = ("docker/test_*.py", "docker/kubernetes*_test.py")
 # These files print figures, and a person runs them.
 MEASUREMENTS = ("measure_*.py",)
+# These commands of client/dotnet/run.sh divide the tests in C# among them.
+DOTNET_SUITES = ("test", "test-slow", "soak")
 # An argument with which unittest runs only some tests.
 CHOICE = re.compile(r"[A-Z]\w*(\.test\w*)?|-k|--except")
 
@@ -38,11 +39,18 @@ def read_runs(root: Path, build: Path) -> dict[Path, list[list[str]]]:
     return runs
 
 
-def read_scripts(root: Path) -> str:
-    """Returns the commands of all shell scripts, one on each line."""
-    paths = [root / path for path in all_files(root) if path in ("dev", ".ci/run") or path.endswith(".sh")]
-    text = "\n".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
-    return re.sub(r"(?m)^ *#.*|\\\n", "", text)
+def check_plan(plan: Plan, test_all: Plan, build: Path) -> Iterator[str]:
+    """`plan` has CI and the soak."""
+    tests = test_all.tests | {("asan", name) for name in list_tests(build)}
+    for preset, name in sorted(tests - plan.tests):
+        yield f"neither CI nor the soak runs {name} of the preset {preset}; give it a label that one of them selects"
+
+    for name in sorted(test_all.checks - plan.checks):
+        yield f"only `./dev test --all` runs the check {name}; add it to .ci/run or to tests/soak.sh"
+
+    for suite in DOTNET_SUITES:
+        if not any(command.endswith(f"dotnet/run.sh {suite}") for command in plan.commands):
+            yield f"neither CI nor the soak runs `client/dotnet/run.sh {suite}`"
 
 
 def check_runs(module: Module, runs: list[list[str]]) -> Iterator[str]:
@@ -60,19 +68,13 @@ def check_runs(module: Module, runs: list[list[str]]) -> Iterator[str]:
         yield f"{module.path}: --except leaves out {name}, and no other run names it"
 
 
-def check_scripts(module: Module, scripts: str) -> Iterator[str]:
+def check_commands(module: Module, plan: Plan) -> Iterator[str]:
     """For a file that ctest does not run."""
-    name = module.path.stem
-    if module.path.match("before/test_*.py"):
-        name = name.removeprefix("test_")  # the scripts list the commits of the releases
-
-    if not matches(module, IN_DOCKER + MEASUREMENTS) and not re.search(rf"\b{name}\b", scripts):
-        yield f"{module.path}: neither ctest nor a script runs this file"
-
-    choices = {"-k", "--except", *(case.name for case in module.classes)}
-    for arguments in re.findall(rf"\b{name}\.py(.*)", scripts):
-        if choices & set(re.findall(r"[\w-]+", arguments)):
-            yield f"{module.path}: a script chooses among its tests; run the whole file"
+    runs = re.findall(rf"\b{re.escape(module.path.parent.name)}/{module.path.stem}\.py(.*)", "\n".join(plan.commands))
+    if not runs:
+        yield f"{module.path}: neither CI nor the soak runs this file"
+    elif all(any(map(CHOICE.fullmatch, arguments.split())) for arguments in runs):
+        yield f"{module.path}: a script chooses among its tests; run the whole file too"
 
 
 def check_main(module: Module) -> Iterator[str]:
@@ -97,10 +99,9 @@ def find_unused_mixins(modules: list[Module]) -> Iterator[str]:
                 yield f"{module.path}:{case.lineno}: no class inherits the tests of {case.name}, so they never run"
 
 
-def check(root: Path, build: Path) -> Iterator[str]:
+def check_python(root: Path, build: Path, plan: Plan) -> Iterator[str]:
     modules = read_modules(root)
     runs_of = read_runs(root, build)
-    scripts = read_scripts(root)
 
     for module in modules:
         if not module.is_test_file() or matches(module, DISCOVERED):
@@ -111,8 +112,8 @@ def check(root: Path, build: Path) -> Iterator[str]:
             yield from check_runs(module, runs)
         elif module.path.match("test_*.py") and (root / module.path.parent / "CMakeLists.txt").exists():
             yield f"{module.path}: add this file to the CMakeLists.txt of its folder"
-        else:
-            yield from check_scripts(module, scripts)
+        elif not matches(module, MEASUREMENTS):
+            yield from check_commands(module, plan)
 
     yield from find_unused_mixins(modules)
 
@@ -121,8 +122,10 @@ def main() -> int:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
 
-    faults = list(check(Path(__file__).resolve().parents[2], Path(sys.argv[1])))
-    print("\n".join(faults) or "left_out: CI or the soak runs each Python test")
+    root, build = Path(__file__).resolve().parents[2], Path(sys.argv[1])
+    plan = read_plan(build, "ci", "soak")
+    faults = [*check_plan(plan, read_plan(build, "all"), build), *check_python(root, build, plan)]
+    print("\n".join(faults) or "left_out: CI or the soak runs each test")
     return 1 if faults else 0
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import fixtures
 import left_out
+from plans import Plan
 
 SUPPORT = Path(__file__).resolve().parents[2] / "tests/support"
 FILE = "tests/shop/test_cart.py"
@@ -45,9 +46,41 @@ class Scratch(unittest.TestCase):
             self.assertIn(phrase, fault)
 
 
-class LeftOut(Scratch):
+class Plans(Scratch):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("build/CTestTestfile.cmake", """add_test(cart true)
+            add_test(proxy true)
+            set_tests_properties(cart PROPERTIES LABELS "long;threads")
+            set_tests_properties(proxy PROPERTIES LABELS "long;soak")""")
+        self.test_all = ["suite tsan -L threads", "check musl musl.py"]
+        self.lines = [*self.test_all, "suite asan -L long -LE soak", "suite asan -L soak",
+                      *(f"check dotnet dotnet/run.sh {suite}" for suite in left_out.DOTNET_SUITES)]
+        self.expect()
+
     def find_faults(self) -> list[str]:
-        return list(left_out.check(self.root, self.root / "build"))
+        build = self.root / "build"
+        return list(left_out.check_plan(Plan("\n".join(self.lines), build), Plan("\n".join(self.test_all), build), build))
+
+    def test_label_that_no_suite_selects_is_found(self) -> None:
+        self.lines.remove("suite asan -L soak")
+        self.expect("runs proxy of the preset asan")
+
+    def test_what_only_test_all_runs_is_found(self) -> None:
+        del self.lines[:2]
+        self.expect("runs cart of the preset tsan", "runs the check musl")
+
+    def test_missing_suite_of_dotnet_is_found(self) -> None:
+        self.lines.remove("check dotnet dotnet/run.sh test")
+        self.expect("run.sh test`")
+
+
+class LeftOut(Scratch):
+    plan = ""
+
+    def find_faults(self) -> list[str]:
+        build = self.root / "build"
+        return list(left_out.check_python(self.root, build, Plan(self.plan, build)))
 
     def set_runs(self, *runs: str) -> None:
         commands = [re.sub(r"\S+", r'"\g<0>"', f"python3 {FILE} {run}") for run in runs]
@@ -73,17 +106,17 @@ class LeftOut(Scratch):
         self.expect()
 
     def test_file_that_nothing_runs_is_found(self) -> None:
-        self.write("dev", f"# python3 {FILE}\n")
-        self.expect("neither ctest nor a script")
+        self.plan = "check cart python3 tests/other/test_cart.py"
+        self.expect("neither CI nor the soak")
 
         self.write("tests/shop/CMakeLists.txt", "")
         self.expect("add this file")
 
     def test_list_in_a_script_is_found(self) -> None:
-        self.write("tests/soak.sh", f"python3 {FILE} \\\n Slow\n")
+        self.plan = f"check slow python3 {FILE} Slow\n"
         self.expect("a script chooses")
 
-        self.write("tests/soak.sh", f"python3 {FILE} build\n")
+        self.plan += f"check cart python3 {FILE} build\n"
         self.expect()
 
     def test_list_in_main_is_found(self) -> None:

@@ -77,11 +77,12 @@ install(FILES systemd/qvtd.sysusers DESTINATION lib/sysusers.d RENAME qvtd.conf)
 
 if(QVT_TESTS)
     qvt_script_test(packaging_run_packages
-        COMMAND tests/packaging/run_packages.sh "$<TARGET_FILE:qvtd>" "$<TARGET_FILE:qvtctl>" LABELS slow)
-    qvt_script_test(packaging_cmake COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py --except Slow LABELS slow computing)
-    qvt_script_test(packaging_cmake_slow COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py Slow LABELS soak)
+        COMMAND tests/packaging/run_packages.sh "$<TARGET_FILE:qvtd>" "$<TARGET_FILE:qvtctl>" LABELS slow computing)
+    qvt_script_test(packaging_cmake COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py --except Slow
+        LABELS long soak computing SERIAL)
+    qvt_script_test(packaging_cmake_slow COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py Slow LABELS soak computing SERIAL)
     qvt_script_test(packaging_dev_failures COMMAND tests/packaging/dev_failures.sh)
-    qvt_script_test(packaging_dev_without_dpkg COMMAND tests/packaging/dev_without_dpkg.sh)
+    qvt_script_test(packaging_dev_without_dpkg COMMAND tests/packaging/dev_without_dpkg.sh SERIAL)
     qvt_script_test(packaging_docker_report COMMAND tests/packaging/docker_report.sh)
     qvt_script_test(packaging_docker_skip COMMAND tests/packaging/docker_skip.sh)
     qvt_script_test(packaging_systemd

@@ -20,8 +20,6 @@ if(TARGET hello_silo)
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
         LABELS integration slow
         TIMEOUT 1200)
-    # It takes minutes, so it starts first.
-    set_tests_properties(integration_examples_manual PROPERTIES COST 200)
     qvt_script_test(integration_examples_readme
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
@@ -34,5 +32,11 @@ if(TARGET hello_silo)
     qvt_script_test(integration_examples_install
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"
-        LABELS integration)
+        LABELS integration computing)
+
+    qvt_test_cost(integration_examples_manual 150)
+    qvt_test_cost(integration_examples_upgrade 50)
+    qvt_test_cost(integration_examples_caller 40)
+    qvt_test_cost(integration_examples_bad_releases 200 PROCESSORS 2)
+    qvt_test_cost(integration_examples_builds 200 PROCESSORS 2)
 endif()

@@ -11,34 +11,17 @@ qvt_script_test(integration_qvtctl COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE
 
 qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
-    slips unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
-    findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
-qvtctl_tests(FILES policy_update cookie_prefixes)
-qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
-qvtctl_tests(soak FILES idle_connections many_streams advice_obstacles)
+    slips unregister upgrades text people balance pipelines release guard services going_back problems findings apply settings
+    run policy_update saved_callers)
+qvtctl_tests(soak FILES advice_obstacles)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py")
 qvt_script_test(integration_qvtctl_advice COMMAND ${run} --except Slow LABELS integration)
 qvt_script_test(integration_qvtctl_advice_slow COMMAND ${run} Slow LABELS integration soak TIMEOUT 1200)
 
-foreach(name IN ITEMS holds pin_drains)
-    set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py")
-    qvt_script_test(integration_qvtctl_${name} COMMAND ${run} --except Slow LABELS integration slow)
-    qvt_script_test(integration_qvtctl_${name}_slow COMMAND ${run} Slow LABELS integration soak)
-endforeach()
-
-set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_grpc.py")
-qvt_script_test(integration_qvtctl_grpc COMMAND ${run} --except Manual Slow LABELS integration slow)
-qvt_script_test(integration_qvtctl_grpc_manual COMMAND ${run} Manual LABELS integration slow)
-qvt_script_test(integration_qvtctl_grpc_slow COMMAND ${run} Slow LABELS integration soak)
-
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_harms.py")
 qvt_script_test(integration_qvtctl_harms COMMAND ${run} --except Minute NEEDS qvtd qvtctl LABELS integration)
 qvt_script_test(integration_qvtctl_harms_slow COMMAND ${run} Minute NEEDS qvtd qvtctl LABELS integration soak)
-
-set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_trial.py")
-qvt_script_test(integration_qvtctl_trial COMMAND ${run} --except LastingFaults NEEDS qvtd qvtctl LABELS integration slow)
-qvt_script_test(integration_qvtctl_trial_slow COMMAND ${run} LastingFaults NEEDS qvtd qvtctl LABELS integration soak)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_needed_builds.py")
 set(rules Stranded Untested Reach KeptSilos RemovedTypes LargeCluster)
@@ -47,6 +30,61 @@ qvt_script_test(integration_qvtctl_needed_builds COMMAND ${run} --except ${rules
 qvt_script_test(integration_qvtctl_needed_builds_rules COMMAND ${run} ${rules} LABELS integration slow)
 qvt_script_test(integration_qvtctl_needed_builds_waits COMMAND ${run} ${waits} LABELS integration slow)
 
-qvt_script_test(integration_qvtctl_saved_callers
-    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_saved_callers.py"
-    LABELS integration)
+qvt_test_cost(integration_qvtctl_advice 200)
+qvt_test_cost(integration_qvtctl_release 170)
+qvt_test_cost(integration_qvtctl 70)
+qvt_test_cost(integration_qvtctl_run 70)
+qvt_test_cost(integration_qvtctl_upgrades 70)
+qvt_test_cost(integration_qvtctl_needed_builds_waits 70)
+qvt_test_cost(integration_qvtctl_people 60)
+qvt_test_cost(integration_qvtctl_homes 30)
+
+# ---- the proxy
+
+set(QVT_FOLDER_LABELS proxy)
+
+#   sampled_tests(<name> CI <class or test>... [SLOW <class>])
+#       CI runs only these tests of test_<name>.py, and the soak runs the rest. `./dev test --all` runs all but the slow class.
+function(sampled_tests name)
+    cmake_parse_arguments(PARSE_ARGV 1 arg "" "SLOW" "CI")
+    set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py")
+    qvt_script_test(integration_qvtctl_${name}_sample COMMAND ${run} ${arg_CI} LABELS integration)
+    qvt_script_test(integration_qvtctl_${name} COMMAND ${run} --except ${arg_CI} ${arg_SLOW} LABELS integration long soak)
+    if(arg_SLOW)
+        qvt_script_test(integration_qvtctl_${name}_slow COMMAND ${run} ${arg_SLOW} LABELS integration soak)
+    endif()
+endfunction()
+
+qvtctl_tests(FILES route choice pins pin_cookie proxy_role proxy_listener proxy_run)
+qvtctl_tests(long soak FILES any_program cookie_prefixes earlier_users)
+qvtctl_tests(soak FILES idle_connections many_streams)
+
+sampled_tests(endpoints CI
+    Endpoints.test_each_answer_has_its_kind_and_its_time
+    Endpoints.test_a_removed_endpoint_asks_once_and_a_tolerated_one_never)
+sampled_tests(holds CI Quick.test_a_drain_cuts_the_request_that_keeps_a_slot SLOW Slow)
+sampled_tests(pin_drains CI Quick.test_a_stop_waits_for_a_new_user_but_not_for_a_scraper SLOW Slow)
+sampled_tests(pin_guard CI Haproxy)
+sampled_tests(proxy CI
+    Calls.test_errors_closed_connections_hangs_and_refusals_count_as_failed_calls
+    Requests.test_a_refused_request_goes_to_the_next_silo_and_has_the_proxys_headers
+    State.test_give_waits_for_a_request_in_flight_and_a_failing_take_loses_nothing)
+sampled_tests(release_output CI Output.test_a_good_release_with_a_trial_has_at_most_eight_lines)
+sampled_tests(sites CI OpenTabs)
+sampled_tests(starting CI Starting.test_a_pin_holds_while_a_new_proxy_waits_for_a_slow_check)
+sampled_tests(testers CI Tracker Proxy.test_only_the_token_leads_to_the_target_until_a_rollback)
+sampled_tests(trial CI Pages.test_a_broken_build_is_rolled_back_with_its_first_fault SLOW LastingFaults)
+
+# The class Manual compiles a server in Go.
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_grpc.py")
+qvt_script_test(integration_qvtctl_grpc COMMAND ${run} --except Manual Slow LABELS integration slow)
+qvt_script_test(integration_qvtctl_grpc_manual COMMAND ${run} Manual LABELS integration long soak SERIAL)
+qvt_script_test(integration_qvtctl_grpc_slow COMMAND ${run} Slow LABELS integration soak)
+
+qvt_test_cost(integration_qvtctl_trial 110)
+qvt_test_cost(integration_qvtctl_proxy 100 PROCESSORS 2)
+qvt_test_cost(integration_qvtctl_endpoints 60)
+qvt_test_cost(integration_qvtctl_earlier_users 60)
+qvt_test_cost(integration_qvtctl_route 50)
+qvt_test_cost(integration_qvtctl_any_program 40 PROCESSORS 2)
+qvt_test_cost(integration_qvtctl_many_streams 40 PROCESSORS 5)

@@ -29,3 +29,8 @@ qvt_script_test(integration_qvtd_growth
 qvt_script_test(integration_qvtd_drains_under_load
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_drains_under_load.py"
     LABELS integration slow)
+
+qvt_test_cost(integration_qvtd_homes 90)
+qvt_test_cost(integration_qvtd_complaints 60)
+qvt_test_cost(integration_qvtd_rollouts 50)
+qvt_test_cost(integration_qvtd_drains_under_load 20 PROCESSORS 2)

@@ -3,3 +3,5 @@ foreach(suite IN ITEMS snapshot clusters)
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration)
 endforeach()
+
+qvt_test_cost(integration_snapshot 40 PROCESSORS 2)

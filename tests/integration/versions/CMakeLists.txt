@@ -6,14 +6,20 @@ endforeach()
 
 set(play ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/play.py")
 qvt_script_test(integration_versions_main COMMAND ${play} "[.]Main" LABELS integration slow TIMEOUT 1200)
-# It takes minutes, so it starts first.
-set_tests_properties(integration_versions_main PROPERTIES COST 200)
 qvt_script_test(integration_versions_all COMMAND ${play} "[.](?!Drawn)[A-Z]" LABELS integration soak versions TIMEOUT 2400)
 qvt_script_test(integration_versions_drawn COMMAND ${play} "[.]Drawn" LABELS integration soak versions TIMEOUT 5400)
-set_tests_properties(integration_versions_drawn PROPERTIES RUN_SERIAL TRUE)
+
+# play.py runs twelve stories at once.
+qvt_test_cost(integration_versions_main 140 PROCESSORS 3)
+qvt_test_cost(integration_versions_all 900 PROCESSORS 5)
+qvt_test_cost(integration_versions_drawn 1800 PROCESSORS 5)
 
 set(play_language ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py")
-foreach(language IN ITEMS python go node)
-    qvt_script_test(integration_languages_${language} COMMAND ${play_language} ${language} LABELS integration slow TIMEOUT 900)
-endforeach()
-qvt_script_test(integration_languages_dotnet COMMAND ${play_language} dotnet LABELS integration slow TIMEOUT 900 MAY_SKIP)
+qvt_script_test(integration_languages_python COMMAND ${play_language} python LABELS integration slow TIMEOUT 900)
+qvt_test_cost(integration_languages_python 70)
+qvt_script_test(integration_languages_node COMMAND ${play_language} node LABELS integration long soak TIMEOUT 900)
+
+# These two compile their examples first.
+qvt_script_test(integration_languages_go COMMAND ${play_language} go LABELS integration long soak TIMEOUT 900 SERIAL)
+qvt_script_test(integration_languages_dotnet COMMAND ${play_language} dotnet
+    LABELS integration long soak TIMEOUT 900 SERIAL MAY_SKIP)

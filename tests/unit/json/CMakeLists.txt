@@ -14,5 +14,5 @@ qvt_repeat_without_memory(json_route_test)
 
 qvt_program(json_driver SOURCES driver.c LINK golden_messages qvt_json_messages qvt_json qvt_base)
 set_target_properties(json_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
-qvt_script_test(json_differential LABELS integration
+qvt_script_test(json_differential NEEDS json_driver LABELS integration computing
     COMMAND ${QVT_PYTHON} tests/unit/json/differential.py "$<TARGET_FILE:json_driver>")

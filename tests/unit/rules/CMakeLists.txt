@@ -26,7 +26,8 @@ qvt_test(rules_earlier_users_test SOURCES guard/earlier_users_test.c LINK test_s
 qvt_test(rules_verdict_silence_test SOURCES guard/verdict_silence_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_quiet_test SOURCES guard/verdict_quiet_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_pins_test SOURCES guard/verdict_pins_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_verdict_worlds_test SOURCES guard/verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS soak)
+qvt_test(rules_verdict_worlds_test SOURCES guard/verdict_worlds_test.c LINK test_support qvt_guard_rules
+    LABELS soak computing)
 qvt_test(rules_guard_sites_test SOURCES guard/guard_sites_test.c LINK test_support qvt_bench_player LABELS slow computing)
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)

@@ -58,7 +58,7 @@ qvt_test(client_same_answer_test SOURCES same_answer_test.c LINK test_support qv
 
 # 16 threads on 100 000 actors: the same program as the fast test, told so.
 qvt_test(client_activity_test SOURCES activity_test.c LINK test_support qvt_client m)
-qvt_script_test(client_activity_storm LABELS slow
+qvt_script_test(client_activity_storm NEEDS client_activity_test LABELS slow computing
     COMMAND "${CMAKE_COMMAND}" -E env QVT_STORM=1 "$<TARGET_FILE:client_activity_test>" many_concurrent_events)
 qvt_test(client_activity_end_test SOURCES activity_end_test.c LINK test_support qvt_client)
 qvt_test(client_call_counts_test SOURCES call_counts_test.c LINK test_support qvt_client)
