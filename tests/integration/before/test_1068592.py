@@ -3,7 +3,7 @@
 
 import since_59506a1
 from every_release import Data, Libraries, Trackers
-from releases import Case, RedisServer, build_release, harness, register_build, until
+from releases import Case, RedisServer, build_release, harness, qvtctl, until
 
 BEFORE = build_release("1068592")
 
@@ -17,13 +17,17 @@ class SavedCallers(Case):
     before = BEFORE
 
     def run_tracker_with_caller(self, build, store, caller):
+        """The caller needs the build 1.0 of orders, while 1.1 is rolled out."""
         server = self.run_tracker(build, store)
-        register_build(server, "silo-0", "a")
-        self.assertEqual(200, server.curl("GET", f"/v1/actor-types/Order/compatible-silos?caller={caller}").status)
+        for service, version in (("front", "1.0"), ("orders", "1.0"), ("orders", "1.1")):
+            name = f"{service}-{version}"
+            qvtctl(build, server, "silo", "register", name, f"--address={name}:1", f"--service={service}",
+                   f"--build={version}", f"--type={service.title()}={version}")
+        qvtctl(build, server, "find", "Orders", "--version=1.0", f"--caller={caller}")
         return server
 
     def expect_caller(self, server, caller):
-        until(lambda: caller in server.curl("GET", "/v1/versions").body, what=f"the saved caller {caller}")
+        until(lambda: f'"{caller}"' in server.curl("GET", "/v1/services").body, what=f"the saved caller {caller}")
 
     def test_either_release_reads_the_callers_that_the_other_saved_in_sqlite(self):
         for number, (writer, reader) in enumerate(self.both_ways):
@@ -34,17 +38,16 @@ class SavedCallers(Case):
                 self.expect_caller(self.run_tracker(reader, store), "billing")
 
     def test_either_release_reads_the_callers_that_the_other_saved_in_redis(self):
-        saved = "{qvt:default}:soft:saved"
         for writer, reader in self.both_ways:
             with self.subTest(writer=writer):
                 redis = self.enterContext(RedisServer())
-                server = self.run_tracker_with_caller(writer, redis.url, "silo-0")
-                until(lambda: redis.cli("EXISTS", saved) == "1", what="the save of the callers")
+                server = self.run_tracker_with_caller(writer, redis.url, "front-1.0")
+                until(lambda: redis.cli("EXISTS", "{qvt:default}:soft:saved") == "1", what="the save of the callers")
                 server.kill()
 
                 # The reader must not learn of the caller from the counts that trackers exchange.
-                redis.cli("DEL", *(set(redis.cli("KEYS", "{qvt:default}:soft*").split()) - {saved}))
-                self.expect_caller(self.run_tracker(reader, redis.url), "silo-0")
+                redis.cli("DEL", "{qvt:default}:soft:demand")
+                self.expect_caller(self.run_tracker(reader, redis.url), "front 1.0")
 
 
 class SharedVotes(Case, since_59506a1.Votes):
