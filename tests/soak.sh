@@ -16,7 +16,8 @@ races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
 proxy       the tests of the proxy and of web services that CI leaves out
-long        the other long tests: the guard's worlds, demos, floods, other languages, and qvt in other CMake projects
+floods      floods and bad input against the optimised tracker, with strict limits for its memory
+long        the other long tests: the guard's worlds, demos, other languages, and qvt in other CMake projects
 load        CI's tests of whole programs, while other processes keep all cores busy
 clang       the analyzer for all files, and the unit tests compiled by clang
 arm64       a cross build, and some suites under qemu-user
@@ -107,6 +108,11 @@ soak_fuzz() {
 soak_proxy() {
     build_long_tests
     suite proxy-tests asan -j "$places" -L soak -L proxy
+}
+
+soak_floods() {
+    require build-release build release
+    test_unsanitized
 }
 
 soak_long() {

@@ -49,13 +49,14 @@ test_long() {
     suite "$1-waiting" asan -j "$places" "${@:2}" -L waiting
 }
 
+test_products() { check products "$root/tests/packaging/products.sh" "$root/build/release"; }
+
 # Runs the file $1 of tests/integration with the optimised programs, which have no sanitizers.
 test_optimised() { QVT_BIN_DIR=$root/build/release/bin QVT_SOURCE_DIR=$root "$python" -B "$root/tests/integration/$1"; }
 
 # These tests allow less memory, or do more, when the programs have no sanitizers.
 test_unsanitized() {
     local name
-    check products "$root/tests/packaging/products.sh" "$root/build/release"
     check abuse test_optimised rpc/test_abuse.py
     for name in bad_input http operations watch_resume; do
         check "unsanitized-$name" test_optimised "qvtd/test_$name.py"
@@ -85,6 +86,7 @@ all_checks() {
     require build-all build asan -k 0
     suite quick-tests asan -L quick
     test_long long -L long
+    test_products
     test_unsanitized
     test_releases "${releases[@]:0:3}"
 

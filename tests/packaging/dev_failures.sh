@@ -109,7 +109,7 @@ in_ci() {
     bash -c 'source .ci/run; root=$0 dotnet=true build_seconds=$1
         build_for_ci() { SECONDS=$((SECONDS + build_seconds)); }
         test_long() { suite long sample -R good; }
-        test_unsanitized() { :; }
+        test_products() { :; }
         test_optimised() { :; }
         in_docker() { seq -f "ok    file (%g s)" 100 130; echo "  Passed Tests.Slow(a: 1) [3 m 5 s]"; }
         run_ci' "$work" "$1" >"$work/out" 2>&1

@@ -51,6 +51,6 @@ check docker cannot
 totals
 SH
 bash "$work/check.sh" "$work" >"$work/out" 2>&1 || fail "a skipped check fails: $(cat "$work/out")"
-grep -q '^skip  docker: docker: no kernel for it$' "$work/out" || fail "./dev says $(cat "$work/out")"
+grep -q '^skip  docker ([0-9]* s): docker: no kernel for it$' "$work/out" || fail "./dev says $(cat "$work/out")"
 grep -q '^checks: 0 passed, 0 failed, 1 skipped$' "$work/out" || fail "./dev counts $(cat "$work/out")"
 echo "docker_skip: told"

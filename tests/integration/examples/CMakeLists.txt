@@ -4,7 +4,7 @@ if(TARGET hello_silo)
         LABELS integration)
     qvt_script_test(integration_examples_upgrade
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py"
-        LABELS integration)
+        LABELS integration long soak)
     qvt_script_test(integration_examples_bad_releases
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_bad_releases.py"
         LABELS integration soak)

@@ -17,8 +17,9 @@ foreach(suite IN ITEMS balance faults clock topologies)
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration slow)
 endforeach()
+qvt_label_tests(soak integration_redis_clock)
 
-qvt_test_cost(integration_redis_faults 150 PROCESSORS 2)
+qvt_test_cost(integration_redis_faults 190 PROCESSORS 2)
 qvt_test_cost(integration_redis_topologies 90 PROCESSORS 2)
 qvt_test_cost(integration_redis_refusals 60)
 qvt_test_cost(integration_redis_shared_votes 60 PROCESSORS 2)
