@@ -61,8 +61,15 @@ static void hear_count(qvt_slice count)
 
 static void hear_silence(const struct wire_field *field)
 {
+    const char *word;
+    switch (field->number) {
+    case WATCH_REQUEST_FIELD_SILENT: word = "silent"; break;
+    case WATCH_REQUEST_FIELD_STILL_SILENT: word = "still"; break;
+    case WATCH_REQUEST_FIELD_BRIEFLY_SILENT: word = "briefly"; break;
+    default: return;
+    }
+
     const size_t len = strlen(heard);
-    const char *word = field->number == WATCH_REQUEST_FIELD_SILENT ? "silent" : "still";
     snprintf(heard + len, sizeof heard - len, "[%s %u]", word, (unsigned)field->value);
 }
 
@@ -92,9 +99,7 @@ static void serve_watch(struct fake_call *call)
     }
 
     for (qvt_slice rest = call->request; wire_next(&rest, &field);) {
-        if (field.number == WATCH_REQUEST_FIELD_SILENT || field.number == WATCH_REQUEST_FIELD_STILL_SILENT) {
-            hear_silence(&field);
-        }
+        hear_silence(&field);
         if (field.number != WATCH_REQUEST_FIELD_COUNTS) {
             continue;
         }
@@ -399,6 +404,24 @@ static void silence_is_reported_within_a_second_and_only_once_as_news(void)
     qvt_client_free(client);
 }
 
+static void brief_silence_is_reported_even_if_it_is_over(void)
+{
+    qvt_client *client = connect_and_watch();
+    qvt_client_note_silence(client, 7);
+    (void)hear_for(11 * SECOND_MS);
+
+    for (int pick = 1; pick <= 5; pick++) {
+        silence_count_pick(&client->silences, 7, 7);
+        if (pick == 3) {
+            qvt_client_note_silence(client, 7);
+        }
+    }
+
+    CU_ASSERT_TRUE(has(hear_for(SECOND_MS), "[briefly 7]"));
+    CU_ASSERT_FALSE(has(hear_for(MINUTE_MS), " 7]"));
+    qvt_client_free(client);
+}
+
 SUITE_MAIN("client/lib/demand", SUITE_CASE(new_query_is_reported_within_a_second),
            SUITE_CASE(only_plain_finds_without_an_id_are_without_actor),
            SUITE_CASE(query_is_repeated_after_the_cache_has_forgotten_it),
@@ -411,4 +434,5 @@ SUITE_MAIN("client/lib/demand", SUITE_CASE(new_query_is_reported_within_a_second
            SUITE_CASE(wrapper_id_that_is_no_text_is_not_sent), SUITE_CASE(find_during_the_registration_carries_the_id),
            SUITE_CASE(earlier_query_is_repeated_with_the_id_of_the_new_silo),
            SUITE_CASE(silo_that_has_unregistered_does_not_look_like_another_caller),
-           SUITE_CASE(silence_is_reported_within_a_second_and_only_once_as_news))
+           SUITE_CASE(silence_is_reported_within_a_second_and_only_once_as_news),
+           SUITE_CASE(brief_silence_is_reported_even_if_it_is_over))

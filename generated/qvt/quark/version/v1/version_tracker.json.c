@@ -1433,6 +1433,7 @@ static const struct json_field quark_version_v1_watch_request_fields[] = {
     {"answersFinds", ",\"answersFinds\":", NULL, NULL},
     {"silent", ",\"silent\":", NULL, NULL},
     {"stillSilent", ",\"stillSilent\":", NULL, NULL},
+    {"brieflySilent", ",\"brieflySilent\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_watch_request_json_type = {
     &quark__version__v1__watch_request__descriptor, quark_version_v1_watch_request_fields, false, NULL, NULL};
