@@ -130,8 +130,8 @@ qvt_mutant(one_complaint_stops common/rules/guard/complaints.c
     "return COMPLAINTS_HOLD"
     "return COMPLAINTS_STOP" --services)
 qvt_mutant(complaint_holds_for_ever common/rules/guard/complaints.c
-    "min_u64(memory->owed_calls, news->target_ok)"
-    "0" --services)
+    "memory->is_open = false"
+    "(void)memory" --services)
 
 # The same for stories with callers.
 qvt_mutant(needed_build_drains server/propose/drains/drain.c

@@ -343,6 +343,28 @@ void votes_merge_bitmap(uint8_t bitmap[VOTES_BITMAP_BYTES], qvt_slice other)
     }
 }
 
+size_t votes_count_current_slots(const struct votes *votes, uint32_t type, uint8_t step)
+{
+    bool has_voted[VOTES_SLOTS] = {false};
+    size_t count = 0;
+
+    for (size_t place = 0; place < ENDPOINT_PLACES; place++) {
+        const struct votes_endpoint *endpoint = &votes->endpoints[place];
+        if (!endpoint->is_method || endpoint->type != type) {
+            continue;
+        }
+
+        for (size_t i = 0; i < VOTES_SLOTS; i++) {
+            const struct votes_slot slot = endpoint->sides[SIDE_CURRENT].slots[i];
+            if (votes_has_vote(slot) && slot.step == step && !has_voted[i]) {
+                has_voted[i] = true;
+                count++;
+            }
+        }
+    }
+    return count;
+}
+
 size_t votes_count_served(const struct votes_side *side)
 {
     const vote_kind_set served = vote_kinds_served();

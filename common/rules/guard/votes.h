@@ -134,6 +134,9 @@ void votes_merge_bitmap(uint8_t bitmap[VOTES_BITMAP_BYTES], qvt_slice other);
 /* How many slots have got an answer for which vote_is_served holds. */
 size_t votes_count_served(const struct votes_side *side);
 
+/* How many slots of the actor type have voted for the current build in this step. */
+size_t votes_count_current_slots(const struct votes *votes, uint32_t type, uint8_t step);
+
 /* After this many calls, an endpoint that the other build has never served counts as one of this build alone. So a new,
  * slow endpoint does not make the target slower. The current build needs more calls, because a target with a small
  * share may get its first call of an endpoint late. Test: only_endpoints_that_both_builds_serve_are_timed. */

@@ -619,6 +619,14 @@ static void update_phase(struct ballot_state *state, const rollout_message *roll
     state->phase = phase;
 }
 
+size_t ballot_count_current_slots(const struct ballot *ballot, uint32_t type)
+{
+    if (ballot->state == NULL) {
+        return 0;
+    }
+    return votes_count_current_slots(&ballot->state->votes, type, (uint8_t)ballot->rollout->step);
+}
+
 struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_input *input)
 {
     /* After a restart, the record's suspicion must be judged even if nobody votes. */

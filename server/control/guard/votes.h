@@ -42,6 +42,9 @@ void ballot_deinit(struct ballot *ballot);
 void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, int64_t began_us,
                              const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
 
+/* As votes_count_current_slots, for the step that runs. */
+size_t ballot_count_current_slots(const struct ballot *ballot, uint32_t type);
+
 /* What the tracker knows of the step besides its votes. */
 struct ballot_input {
     int64_t now_us;    /* by a clock that runs while the tracker counts */
