@@ -295,10 +295,8 @@ static size_t hash_of_endpoint(const struct endpoint_name *name)
 void voter_cast_vote(struct voter *voter, const struct voter_request *request)
 {
     if (request->has_id) {
-        struct endpoint_name name;
-        endpoint_fold(&name, request->method, request->path);
-        cast_vote(voter, name.text, request);
-        (void)compare_with_history(voter, request, hash_of_endpoint(&name));
+        cast_vote(voter, request->endpoint->text, request);
+        (void)compare_with_history(voter, request, hash_of_endpoint(request->endpoint));
     }
 }
 
@@ -327,25 +325,24 @@ static enum voter_use choose_use(struct voter *voter, struct voter_request reque
 enum voter_use voter_count_request(struct voter *voter, const struct voter_request *answered)
 {
     struct voter_request request = *answered;
-    struct endpoint_name name;
-    endpoint_fold(&name, request.method, request.path);
-    const size_t path = hash_of_endpoint(&name);
+    const struct endpoint_name *name = request.endpoint;
+    const size_t path = hash_of_endpoint(name);
 
     if (request.is_of_earlier_user && request.side == SIDE_TARGET && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
         voter->has_moved_users = true;
     }
     allow_for_warming(voter, &request, path);
     if (request.has_id || request.has_token) {
-        cast_vote(voter, name.text, &request);
+        cast_vote(voter, name->text, &request);
     }
 
     if (vote_is_served(request.vote.kind)) {
         count_served(voter, path, request.side);
     }
     if (request.vote.kind == VOTE_KIND_FAILED) {
-        record_failure(voter, &request, name.text, path);
+        record_failure(voter, &request, name->text, path);
     } else if (request.side == SIDE_TARGET) {
         spread_add_success(&voter->spread, request.vote.slot, voter->now_s);
     }
-    return choose_use(voter, request, &name, path);
+    return choose_use(voter, request, name, path);
 }

@@ -66,8 +66,7 @@ bool voter_is_warming(const struct voter *voter, const struct voter_process *pro
 
 /* A request that the guard compares. Without a rollout, all count as answered by the current build. */
 struct voter_request {
-    qvt_slice method;
-    qvt_slice path;
+    const struct endpoint_name *endpoint;
     struct vote vote; /* the slot is below VOTES_SLOTS */
     bool has_id;      /* the client has sent the id that chose the slot */
     bool has_token;   /* it has no id, and the vote's slot is a hash of its credentials. This only adds the vote */

@@ -138,9 +138,11 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
     const bool is_empty = request.bytes == 0 && strcmp(request.method, "HEAD") != 0;
     const struct vote vote = {slot, (uint16_t)request.status, is_timed ? ms + 1 : 0,
                               .kind = vote_kind_of_status(request.status, is_empty)};
+
+    struct endpoint_name endpoint;
+    endpoint_fold(&endpoint, qvt_slice_text(request.method), qvt_slice_text(request.path));
     const struct voter_request noted = {
-        qvt_slice_text(request.method), qvt_slice_text(request.path),        vote, .has_id = true, .side = side,
-        .id_hash = (uint16_t)user,      .process = &release->processes[side]};
+        &endpoint, vote, .has_id = true, .side = side, .id_hash = (uint16_t)user, .process = &release->processes[side]};
     const enum voter_use use = !release->has_votes ? VOTER_TIMED : voter_count_request(&release->voter, &noted);
     if (use != VOTER_EXCUSED) {
         sums[side].ok += vote.kind != VOTE_KIND_FAILED;

@@ -5,6 +5,8 @@
 #include "rules/guard/voter.h"
 #include "tests/support/suite.h"
 
+static const struct endpoint_name HOME_PAGE = {"GET /"};
+
 static struct voter voter;
 static struct voter_process processes[SIDE_COUNT];
 static uint32_t now_s;
@@ -12,11 +14,13 @@ static uint32_t now_s;
 /* A user below 0 has no id. Users whose numbers differ by VOTES_SLOTS share a slot. */
 static enum voter_use answer(const char *path, int user, unsigned status, uint32_t ms, enum side side)
 {
+    struct endpoint_name endpoint;
+    endpoint_fold(&endpoint, qvt_slice_text("GET"), qvt_slice_text(path));
+
     const struct vote vote = {(uint16_t)((unsigned)user % VOTES_SLOTS), (uint16_t)status, ms,
                               .kind = vote_kind_of_status(status, false)};
-    const struct voter_request request = {qvt_slice_text("GET"),      qvt_slice_text(path), vote,
-                                          .has_id = user >= 0,        .side = side,         .id_hash = (uint32_t)user,
-                                          .process = &processes[side]};
+    const struct voter_request request = {
+        &endpoint, vote, .has_id = user >= 0, .side = side, .id_hash = (uint32_t)user, .process = &processes[side]};
     return voter_count_request(&voter, &request);
 }
 
@@ -268,9 +272,8 @@ static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_a
     voter_update(&voter, 1, 10000, ++now_s);
     CU_ASSERT(!voter_is_warming(&voter, &processes[SIDE_TARGET]));
 
-    voter_count_request(&voter,
-                        &(struct voter_request){qvt_slice_text("GET"), qvt_slice_text("/"), .is_of_earlier_user = true,
-                                                .side = SIDE_TARGET, .process = &processes[SIDE_TARGET]});
+    voter_count_request(&voter, &(struct voter_request){&HOME_PAGE, .is_of_earlier_user = true, .side = SIDE_TARGET,
+                                                        .process = &processes[SIDE_TARGET]});
     pass_second(); /* a control has half of the users */
     CU_ASSERT(voter_is_warming(&voter, &processes[SIDE_TARGET]));
 }
@@ -386,9 +389,9 @@ static void an_endpoint_has_worked_if_it_was_served_without_a_recent_failure(voi
 static void a_pinned_client_is_one_user_even_if_it_pauses_and_changes_its_id(void)
 {
     begin_canary(20);
-    struct voter_request request = {
-        qvt_slice_text("GET"), qvt_slice_text("/"), {900, 500, .kind = VOTE_KIND_FAILED}, .has_id = true,
-        .side = SIDE_TARGET,   .pin_time = 7,       .process = &processes[SIDE_TARGET]};
+    struct voter_request request = {&HOME_PAGE,     {900, 500, .kind = VOTE_KIND_FAILED},
+                                    .has_id = true, .side = SIDE_TARGET,
+                                    .pin_time = 7,  .process = &processes[SIDE_TARGET]};
     EXPECT_EQUAL(voter_count_request(&voter, &request), VOTER_UNTIMED);
 
     now_s += 20;
