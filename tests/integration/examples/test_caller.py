@@ -64,6 +64,17 @@ class UnderLoad(Reader):
         self.await_calls_of("1.1.0")
         self.assertEqual([], self.lost())
 
+    def test_a_copy_of_the_silo_reports_a_call_that_hangs(self):
+        edits = "s/has_failed = false/has_failed = sleep(3600)/; s/life.silo = &who;/& who.hang_ms = 1000;/"
+        self.succeed("mkdir -p copy/examples/orders && cp examples/orders/*.[ch] copy/examples/orders")
+        self.succeed(f"sed -i '{edits}' copy/examples/orders/silo.c")
+        self.succeed('ln -s "$PWD"/{build,client,common} copy && (cd copy && compile silo 1.1.0)')
+
+        self.succeed("qvtctl policy set --mode backward --steps 50%:1h,100%:5s")
+        self.succeed("QVT_SERVICE=orders QVT_BUILD=1.1.0 sh build/start.sh")
+        self.repeat_until("curl -s localhost:7080/metrics | grep -c '^qvt_actor_failed_calls_total.* [1-9]'", "1")
+        self.succeed("kill -9 $(cat build/1.1.0.pids)")
+
     def test_a_killed_silo_costs_at_most_the_call_that_it_had(self):
         self.await_calls_of("1.0.0")
         self.succeed("kill -9 $(head -1 build/1.0.0.pids)")
