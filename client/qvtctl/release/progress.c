@@ -18,6 +18,11 @@ static uint64_t bit_of_wait(Quark__Version__V1__RolloutWait wait)
     return UINT64_C(1) << ((unsigned)wait % 64);
 }
 
+static bool has_time_left(const Google__Protobuf__Duration *step_left)
+{
+    return step_left != NULL && (step_left->seconds > 0 || step_left->nanos > 0);
+}
+
 static void follow_wait(struct progress *progress, const rollout_answer *answer)
 {
     struct progress now = {.since_ms = session_now_ms()};
@@ -25,6 +30,7 @@ static void follow_wait(struct progress *progress, const rollout_answer *answer)
         now.rollout = answer->rollout->number;
         now.step = answer->rollout->step;
         now.wait = answer->progress->wait;
+        now.has_time_left = has_time_left(answer->progress->step_left);
     }
 
     if (progress->since_ms == 0 || now.rollout != progress->rollout) {
@@ -40,6 +46,12 @@ static void follow_wait(struct progress *progress, const rollout_answer *answer)
         progress->wait = now.wait;
         progress->since_ms = now.since_ms;
     }
+
+    /* When the step's time is over, the tracker may name a type that does not answer. */
+    if (progress->has_time_left && !now.has_time_left) {
+        progress->printed_waits &= ~bit_of_wait((Quark__Version__V1__RolloutWait)ROLLOUT_WAIT_ANSWERS);
+    }
+    progress->has_time_left = now.has_time_left;
 }
 
 static bool has_wait_lasted(const struct progress *progress)

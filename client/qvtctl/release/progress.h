@@ -11,6 +11,7 @@ struct progress {
     Quark__Version__V1__RolloutWait wait;
     int64_t since_ms;       /* when a poll first showed this wait */
     uint64_t printed_waits; /* a bit for each kind of wait that has got a line in this step */
+    bool has_time_left;     /* the step's time is not over */
     bool has_printed_step;  /* some step of this rollout has got a line */
 };
 
