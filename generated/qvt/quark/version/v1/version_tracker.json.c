@@ -784,6 +784,7 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"testerLink", ",\"testerLink\":", NULL, NULL},
     {"testerHeader", ",\"testerHeader\":", NULL, NULL},
     {"noTestersReason", ",\"noTestersReason\":", NULL, NULL},
+    {"unansweredEndpoints", ",\"unansweredEndpoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_progress_json_type = {
     &quark__version__v1__rollout_progress__descriptor, quark_version_v1_rollout_progress_fields, false, NULL, NULL};
@@ -1514,6 +1515,9 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"earlierEndpoints", ",\"earlierEndpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
     {"stopped", ",\"stopped\":", NULL, NULL},
     {"checkBytes", ",\"checkBytes\":", NULL, NULL},
+    {"hungCalls", ",\"hungCalls\":", NULL, NULL},
+    {"hungEndpoint", ",\"hungEndpoint\":", NULL, NULL},
+    {"unansweredEndpoints", ",\"unansweredEndpoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
