@@ -183,6 +183,21 @@ bool endpoint_is_listed(struct endpoint_list list, const char *name)
     return false;
 }
 
+bool endpoint_set_add(struct endpoint_set *set, const char *name)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        if (strcmp(set->names[i].text, name) == 0) {
+            return false;
+        }
+    }
+    if (set->count == ENDPOINT_SET_MAX) {
+        return false;
+    }
+
+    append_to_name(&set->names[set->count++], 0, qvt_slice_text(name));
+    return true;
+}
+
 /* ---- places ---- */
 
 /* All weights are halved after this many uses, so that names which are no longer used lose their places. */
@@ -329,6 +344,11 @@ size_t endpoint_table_use_ending(struct endpoint_table *table, const char *name,
 size_t endpoint_table_find(const struct endpoint_table *table, const char *name)
 {
     return find_hash(table, hash_of_name(name));
+}
+
+unsigned endpoint_table_users(const struct endpoint_table *table, size_t index)
+{
+    return table->uses[index].users;
 }
 
 const char *endpoint_table_name(const struct endpoint_table *table, size_t index)

@@ -42,6 +42,17 @@ struct endpoint_list {
 /* An entry of the list may leave out the HTTP method or the actor type. */
 bool endpoint_is_listed(struct endpoint_list list, const char *name);
 
+enum { ENDPOINT_SET_MAX = 8 };
+
+/* A few different names, for messages. Start from all zero. */
+struct endpoint_set {
+    struct endpoint_name names[ENDPOINT_SET_MAX];
+    size_t count;
+};
+
+/* Adds a copy of the name. False: the set has the name already, or is full. */
+bool endpoint_set_add(struct endpoint_set *set, const char *name);
+
 /* How much a name is used. Private. */
 struct endpoint_use {
     uint64_t hash;
@@ -74,6 +85,9 @@ size_t endpoint_table_next_place(const struct endpoint_table *table);
 
 /* ENDPOINT_OTHER: the name has no place. */
 size_t endpoint_table_find(const struct endpoint_table *table, const char *name);
+
+/* How many different slots have asked for the name in this place, up to 3. */
+unsigned endpoint_table_users(const struct endpoint_table *table, size_t index);
 
 /* Empty: the place is free. */
 const char *endpoint_table_name(const struct endpoint_table *table, size_t index);

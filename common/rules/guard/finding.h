@@ -37,6 +37,12 @@ uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uin
 /* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */
 const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout);
 
+/* Whether the finding is about requests that hung until their callers gave up. The finding may be NULL. */
+bool finding_shows_hangs(const Quark__Version__V1__EndpointFinding *finding);
+
+/* The words for the failed calls in the comparison, as in "12 failed". The sums do not count hangs apart. */
+const char *finding_failed_words(const Quark__Version__V1__Comparison *comparison);
+
 /* Whether a question has frozen the rollout: a finding about a change that may be meant. */
 bool finding_asks_operator(const Quark__Version__V1__Rollout *rollout);
 

@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "rules/guard/tally_count.h"
 #include "rules/guard/tally_judge.h"
+#include "rules/guard/tally_wording.h"
 
 /* ---- the table of endpoints ---- */
 
@@ -135,4 +136,14 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
     if (tally_is_last_step(input) && tally_has_found(&input->suspicion->finding)) {
         tally_count_fresh(&out->fresh, &groups);
     }
+}
+
+bool tally_explain_by_hangs(struct tally_finding *out, const struct tally_hangs *hangs, uint64_t failed_calls)
+{
+    if (hangs->calls <= failed_calls / 2) {
+        return false;
+    }
+
+    tally_describe_hangs(out, &hangs->endpoint);
+    return true;
 }

@@ -50,6 +50,7 @@ struct tally_finding {
     enum comparison_verdict verdict; /* may be NO_FINDING */
     enum proto_vote_kind kind;
     struct endpoint_name endpoint;
+    struct endpoint_name hung_endpoint;
     uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst endpoint */
     bool is_method; /* comes from the same endpoint as `type` */
     bool is_very_slow;
@@ -100,5 +101,14 @@ struct vote_tally {
 
 /* This reads all votes several times, which may take a millisecond. */
 void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_input *input);
+
+/* What the proxies report of the target's requests that hung until their callers gave up. */
+struct tally_hangs {
+    uint64_t calls;
+    struct endpoint_name endpoint;
+};
+
+/* Explains the failed calls in the sums without votes. False: hangs are not most of these calls, and *out is unchanged. */
+bool tally_explain_by_hangs(struct tally_finding *out, const struct tally_hangs *hangs, uint64_t failed_calls);
 
 #endif

@@ -1,5 +1,5 @@
 /* Puts a finding of votes into numbers and words. Only the files of the tally use this. Pure.
- * Both functions overwrite all of *out. The caller then says whether it is a question. */
+ * Each function overwrites all of *out. The caller then says whether it is a question. */
 #ifndef QVT_RULES_GUARD_TALLY_WORDING_H
 #define QVT_RULES_GUARD_TALLY_WORDING_H
 
@@ -15,5 +15,8 @@ void tally_describe_regression(struct tally_finding *out, const struct vote_grou
 
 /* Describes an endpoint that has failed all its users, although it worked before. */
 void tally_describe_broken_endpoint(struct tally_finding *out, const struct vote_group *group);
+
+/* "Requests hung until their callers gave up, most often at POST /pay". The finding has no votes. */
+void tally_describe_hangs(struct tally_finding *out, const struct endpoint_name *endpoint);
 
 #endif

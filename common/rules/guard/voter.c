@@ -10,10 +10,6 @@
 
 /* ---- thresholds; their tests are in voter_test.c ---- */
 
-/* A path of fewer users may hold a name or a secret, so it is not reported.
- * Test: a_million_paths_of_single_users_get_no_place. */
-enum { NAME_USERS_MIN = 3 };
-
 /* A process warms up until it has had this many calls. So a JVM that still interprets its code is not found slower. */
 enum { WARM_CALLS = 1000 };
 
@@ -87,9 +83,9 @@ static size_t use_name(struct voter *voter, const char *name, uint16_t slot, boo
     bool is_new = false;
     size_t index;
     if (may_use_ending) {
-        index = endpoint_table_use_ending(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
+        index = endpoint_table_use_ending(&voter->table, name, slot, VOTER_NAME_USERS_MIN, &is_new);
     } else {
-        index = endpoint_table_use(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
+        index = endpoint_table_use(&voter->table, name, slot, VOTER_NAME_USERS_MIN, &is_new);
     }
     if (is_new) {
         memset(voter->batches[index], 0, sizeof voter->batches[index]);
@@ -287,16 +283,21 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
 
 /* ---- requests ---- */
 
-static size_t hash_of_endpoint(const struct endpoint_name *name)
+static size_t hash_of_endpoint(const char *name)
 {
-    return text_hash(name->text, strlen(name->text)) % VOTER_PATHS;
+    return text_hash(name, strlen(name)) % VOTER_PATHS;
+}
+
+bool voter_has_target_served(const struct voter *voter, const char *endpoint)
+{
+    return voter->served[SIDE_TARGET][hash_of_endpoint(endpoint)] > 0;
 }
 
 void voter_cast_vote(struct voter *voter, const struct voter_request *request)
 {
     if (request->has_id) {
         cast_vote(voter, request->endpoint->text, request);
-        (void)compare_with_history(voter, request, hash_of_endpoint(request->endpoint));
+        (void)compare_with_history(voter, request, hash_of_endpoint(request->endpoint->text));
     }
 }
 
@@ -326,7 +327,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
 {
     struct voter_request request = *answered;
     const struct endpoint_name *name = request.endpoint;
-    const size_t path = hash_of_endpoint(name);
+    const size_t path = hash_of_endpoint(name->text);
 
     if (request.is_of_earlier_user && request.side == SIDE_TARGET && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
         voter->has_moved_users = true;

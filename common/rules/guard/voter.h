@@ -8,6 +8,10 @@
 
 enum { VOTER_PATHS = 32768, VOTER_PROCESS_PATHS = 1024 };
 
+/* A path of fewer users may hold a name or a secret, so it is not reported.
+ * Test: a_million_paths_of_single_users_get_no_place. */
+enum { VOTER_NAME_USERS_MIN = 3 };
+
 /* The votes for one endpoint and build since the last report. */
 struct voter_batch {
     uint64_t calls;
@@ -84,6 +88,10 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
 
 /* Only casts the vote, for a request that the sums of calls leave out. */
 void voter_cast_vote(struct voter *voter, const struct voter_request *request);
+
+/* Whether the target has answered the endpoint without an error in this rollout. Endpoints with the same hash count as
+ * one. */
+bool voter_has_target_served(const struct voter *voter, const char *endpoint);
 
 /* Empties the batches, after they have gone into a report. */
 void voter_clear_batches(struct voter *voter);

@@ -254,6 +254,22 @@ static qvt_status check_endpoints(Quark__Version__V1__EndpointCalls *const *endp
     return QVT_OK;
 }
 
+static qvt_status check_endpoint_names(const proxy_report *report, qvt_error *error)
+{
+    if (report->failing_endpoint[0] != '\0') {
+        QVT_TRY(rollout_check_endpoint(report->failing_endpoint, "failing_endpoint", error));
+    }
+    if (report->hung_calls > 0) {
+        QVT_TRY(rollout_check_endpoint(report->hung_endpoint, "hung_endpoint", error));
+    }
+
+    QVT_TRY(check_count(report->n_unanswered_endpoints, ENDPOINT_SET_MAX, "unanswered_endpoints", error));
+    for (size_t i = 0; i < report->n_unanswered_endpoints; i++) {
+        QVT_TRY(rollout_check_endpoint(report->unanswered_endpoints[i], "unanswered_endpoints", error));
+    }
+    return QVT_OK;
+}
+
 static qvt_status check_report(const proxy_report *report, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(report->actor_type), "actor_type", error));
@@ -264,9 +280,7 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
 
     QVT_TRY(check_endpoints(report->endpoints, report->n_endpoints, "endpoints", error));
     QVT_TRY(check_endpoints(report->earlier_endpoints, report->n_earlier_endpoints, "earlier_endpoints", error));
-    if (report->failing_endpoint[0] != '\0') {
-        QVT_TRY(rollout_check_endpoint(report->failing_endpoint, "failing_endpoint", error));
-    }
+    QVT_TRY(check_endpoint_names(report, error));
 
     QVT_TRY(check_count(report->n_quiet_moves, HOME_SLOTS, "quiet_moves", error));
     for (size_t i = 0; i < report->n_quiet_moves; i++) {

@@ -122,6 +122,19 @@ static void encode_testers(struct read *read, const rollout_message *rollout)
     encode_text(encoder, ROLLOUT_PROGRESS_FIELD_TESTER_HEADER, text);
 }
 
+static void encode_unanswered_endpoints(struct read *read, const rollout_message *rollout)
+{
+    const struct proxies *proxies = controller_proxies(read->cluster->controller);
+    struct endpoint_set unanswered = {.count = 0};
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        proxies_list_unanswered(proxies, rollout->actor_types[i]->actor_type, rollout->number, &unanswered);
+    }
+
+    for (size_t i = 0; i < unanswered.count; i++) {
+        encode_text(&read->encoder, ROLLOUT_PROGRESS_FIELD_UNANSWERED_ENDPOINTS, unanswered.names[i].text);
+    }
+}
+
 static void encode_progress(struct read *read, const rollout_message *rollout, const struct rollout_status *status)
 {
     const struct rollout_view *view = &status->view;
@@ -134,6 +147,7 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
 
     encode_testers(read, rollout);
+    encode_unanswered_endpoints(read, rollout);
     encode_calls(encoder, rollout, view->evidence);
     for (size_t i = 0; i < view->evidence->votes.count; i++) {
         encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_ENDPOINTS, &view->evidence->votes.endpoints[i]->base);

@@ -63,9 +63,11 @@ static void describe_calls(char out[PART_MAX], const rollout_message *rollout, c
         return;
     }
 
-    char what[48] = "failed";
+    char what[48];
     if (kind->basis == FINDING_BY_SLOW_CALLS) {
         (void)utf8_format(what, sizeof what, "took over %" PRIu64 " ms", finding->slow_above_ms);
+    } else {
+        (void)utf8_format(what, sizeof what, "%s", finding_failed_words(finding));
     }
     (void)utf8_append(out, PART_MAX, "%.3g%% of its %s of \"%s\" %s, against %.3g%% of the others",
                       percent_of(finding->target, kind), calls, UTF8_SHORT_TEXT(actor_type), what,

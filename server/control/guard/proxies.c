@@ -245,6 +245,36 @@ struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, con
     return name;
 }
 
+struct tally_hangs proxies_sum_hangs(const struct proxies *proxies, const char *actor_type, uint64_t rollout)
+{
+    struct tally_hangs hangs = {.calls = 0};
+    uint64_t most_calls = 0;
+    const proxy_report *report;
+    for (size_t cursor = 0; (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
+        if (report->voted_rollout != rollout) {
+            continue;
+        }
+
+        hangs.calls += min_u64(report->hung_calls, GROWTH_MAX);
+        if (report->hung_calls > most_calls) {
+            most_calls = report->hung_calls;
+            utf8_format(hangs.endpoint.text, sizeof hangs.endpoint.text, "%s", report->hung_endpoint);
+        }
+    }
+    return hangs;
+}
+
+void proxies_list_unanswered(const struct proxies *proxies, const char *actor_type, uint64_t rollout,
+                             struct endpoint_set *out)
+{
+    const proxy_report *report;
+    for (size_t cursor = 0; (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
+        for (size_t i = 0; report->voted_rollout == rollout && i < report->n_unanswered_endpoints; i++) {
+            (void)endpoint_set_add(out, report->unanswered_endpoints[i]);
+        }
+    }
+}
+
 /* A tracker that was paused, or that cannot hear the other trackers, may have missed reports. */
 static void detect_gap(struct proxies *proxies)
 {

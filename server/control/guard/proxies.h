@@ -5,6 +5,7 @@
 
 #include "rules/guard/comparison.h"
 #include "rules/guard/endpoint.h"
+#include "rules/guard/tally.h"
 #include "server/mirror/mirror.h"
 #include "server/record/table.h"
 #include "server/control/guard/proxy_presence.h"
@@ -53,6 +54,13 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
 
 /* The endpoint that a proxy of the type has seen fail most in both builds. Empty: none is known. */
 struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, const char *actor_type);
+
+/* The hangs that the type's proxies have seen on the target of the rollout with this number. */
+struct tally_hangs proxies_sum_hangs(const struct proxies *proxies, const char *actor_type, uint64_t rollout);
+
+/* Adds the `unanswered_endpoints` that the type's proxies report for the rollout with this number. */
+void proxies_list_unanswered(const struct proxies *proxies, const char *actor_type, uint64_t rollout,
+                             struct endpoint_set *out);
 
 /* What the report says of the silo, or NULL. */
 const Quark__Version__V1__ProxiedCalls *proxy_report_find(const proxy_report *report, uint64_t incarnation);

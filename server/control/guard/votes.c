@@ -525,6 +525,7 @@ static void read_suspicion(struct vote_suspicion *out, const rollout_message *ro
                                                     [SIDE_TARGET] = {votes->target_bad, votes->target_votes}},
                                           .slow_above_ms = (uint32_t)recorded->slow_above_ms};
     utf8_format(out->finding.endpoint.text, sizeof out->finding.endpoint.text, "%s", votes->endpoint);
+    utf8_format(out->finding.hung_endpoint.text, sizeof out->finding.hung_endpoint.text, "%s", votes->hung_endpoint);
     utf8_format(out->finding.text, sizeof out->finding.text, "%s", votes->text);
 
     for (uint32_t i = 0; i < rollout->n_actor_types; i++) {
