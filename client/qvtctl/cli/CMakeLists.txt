@@ -23,4 +23,5 @@ target_sources(qvtctl_parts PRIVATE
     output/output.c
     output/report.c
     output/show.c
-    output/table.c)
+    output/table.c
+    output/unanswered.c)

@@ -56,6 +56,14 @@ qvt_slice own_advice_argument(void)
 
 const char *own_advice_format(struct advice advice, struct advice_text *room)
 {
-    advice.more_flags = reach_flags;
-    return advice_format(&advice, cluster, room);
+    const char *own_flags = advice.more_flags != NULL ? advice.more_flags : "";
+    struct buf flags = BUF_INIT;
+    if (buf_printf(&flags, "%s%s", own_flags, reach_flags) != QVT_OK || buf_append_byte(&flags, '\0') != QVT_OK) {
+        command_end_without_memory();
+    }
+
+    advice.more_flags = (const char *)flags.data;
+    const char *text = advice_format(&advice, cluster, room);
+    buf_deinit(&flags);
+    return text;
 }

@@ -15,37 +15,37 @@ void hangs_add_answer(struct hangs *hangs, const struct caller_wait *wait)
     }
 }
 
-static bool has_hung(const struct caller_wait *wait, long usual_ms)
+static enum hang_verdict judge_wait(const struct caller_wait *wait, long usual_ms)
 {
     /* The endpoint may be a new long poll. But then a good silo would serve the pages that poll it. */
     if (usual_ms == USUAL_WAIT_UNKNOWN) {
-        return wait->is_on_target && !wait->has_silo_served;
+        return wait->is_on_target && !wait->has_silo_served ? HANG_FOUND : HANG_UNJUDGED;
     }
-    return wait->wait_ms / HANG_FACTOR >= usual_ms;
+    return wait->wait_ms / HANG_FACTOR >= usual_ms ? HANG_FOUND : HANG_NONE;
 }
 
-bool hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,
-                            struct endpoint_list tolerated)
+enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,
+                                         struct endpoint_list tolerated)
 {
     const long least_ms = is_grpc ? GRPC_WAIT_MIN_MS : WAIT_MIN_MS;
     if (wait->wait_ms < least_ms) {
-        return false;
+        return HANG_NONE;
     }
     if (wait->endpoint == NULL) {
-        return true;
+        return HANG_FOUND;
     }
 
     /* The target may have made a long poll of a quick endpoint. After the rollout, the old waits would make that poll
      * look like an outage. */
     if (wait->is_on_target && endpoint_is_listed(tolerated, wait->endpoint->text)) {
         usual_waits_forget(&hangs->waits, wait->endpoint);
-        return false;
+        return HANG_NONE;
     }
 
     const long usual_ms = usual_waits_get_ms(&hangs->waits, wait->endpoint);
-    const bool is_hang = has_hung(wait, usual_ms);
+    const enum hang_verdict verdict = judge_wait(wait, usual_ms);
     if (wait->is_on_current) {
-        usual_waits_add(&hangs->waits, wait->endpoint, wait->wait_ms, is_hang ? WAIT_HUNG : WAIT_LEFT);
+        usual_waits_add(&hangs->waits, wait->endpoint, wait->wait_ms, verdict == HANG_FOUND ? WAIT_HUNG : WAIT_LEFT);
     }
-    return is_hang;
+    return verdict;
 }

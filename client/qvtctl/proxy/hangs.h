@@ -25,9 +25,15 @@ struct caller_wait {
 /* Records an answer that is no error. Errors must stay out, because even a long poll refuses a request at once. */
 void hangs_add_answer(struct hangs *hangs, const struct caller_wait *wait);
 
-/* Records that the caller has sent its whole request, and has left without an answer. Returns whether the request has
- * hung. tolerated: the endpoints that the open rollout does not judge. */
-bool hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,
-                            struct endpoint_list tolerated);
+enum hang_verdict {
+    HANG_NONE,
+    HANG_FOUND,
+    HANG_UNJUDGED /* the caller has waited long, but the endpoint has no usual wait */
+};
+
+/* Records that the caller has sent its whole request, and has left without an answer.
+ * tolerated: the endpoints that the open rollout does not judge. */
+enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,
+                                         struct endpoint_list tolerated);
 
 #endif

@@ -172,6 +172,23 @@ static void add_votes(report_request *request, struct arena *memory, struct vote
     voter_clear_batches(voter);
 }
 
+static void add_left_requests(report_request *request, struct arena *memory, const struct roster *roster)
+{
+    request->hung_calls = roster_count_target_hangs(roster);
+    if (request->hung_calls > 0) {
+        request->hung_endpoint = copy_name(memory, left_endpoints_find_most_hung(&roster->left));
+    }
+
+    struct endpoint_set unanswered = {.count = 0};
+    left_endpoints_list_unanswered(&roster->left, &roster->voter, LEFT_FOR_TRACKER, &unanswered);
+
+    request->unanswered_endpoints = command_alloc(memory, ENDPOINT_SET_MAX * sizeof(char *));
+    request->n_unanswered_endpoints = unanswered.count;
+    for (size_t i = 0; i < unanswered.count; i++) {
+        request->unanswered_endpoints[i] = copy_name(memory, unanswered.names[i].text);
+    }
+}
+
 /* Without a plan, the report says that this proxy leaves. */
 static void send_report(struct reporter *reporter, struct roster *roster, const struct proxy_plan *plan, int64_t now_ms)
 {
@@ -201,6 +218,7 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
     }
     if (roster->voter.rollout != 0) {
         add_votes(request, memory, &roster->voter);
+        add_left_requests(request, memory, roster);
     }
 
     async_call_send(&reporter->call, METHOD(REPORT_PROXY), &request->base,

@@ -9,7 +9,7 @@
 #include "client/qvtctl/release/outcome.h"
 
 /* Longer texts are cut. */
-enum { FAILURE_TEXT_MAX = 2048 };
+enum { FAILURE_TEXT_MAX = 4096 };
 
 struct failure {
     char reason[FAILURE_TEXT_MAX];

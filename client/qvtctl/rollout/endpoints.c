@@ -17,6 +17,20 @@ static bool has_votes(const Quark__Version__V1__VoteCounts *counts)
     return counts != NULL && counts->votes > 0;
 }
 
+/* The votes do not count hangs apart. So only the finding can say that an endpoint's failed votes are hangs. */
+static const char *name_votes(const rollout_message *rollout, const endpoint_message *row,
+                              const Quark__Version__V1__VoteCounts *counts, unsigned kind)
+{
+    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(rollout);
+    if (kind != VOTE_KIND_FAILED || !finding_shows_hangs(finding)) {
+        return vote_kind_get(kind)->column.name;
+    }
+    if (counts == row->target && strcmp(row->endpoint, finding->hung_endpoint) == 0) {
+        return "hung";
+    }
+    return finding_failed_words(rollout->decision);
+}
+
 static void add_votes(struct table *table, const rollout_message *rollout, const endpoint_message *row,
                       const Quark__Version__V1__VoteCounts *counts)
 {
@@ -29,7 +43,7 @@ static void add_votes(struct table *table, const rollout_message *rollout, const
         for (unsigned kind = 0; kind < VOTE_KIND_ARRAY_SIZE; kind++) {
             const uint32_t votes = vote_counts_get(counts, kind);
             if (votes > 0) {
-                (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", votes, vote_kind_get(kind)->column.name);
+                (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", votes, name_votes(rollout, row, counts, kind));
             }
         }
         if (counts->median_ms > 0) {

@@ -5,7 +5,7 @@
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/rollout/show.h"
 
-enum { ROLLOUT_FAILURE_TEXT_MAX = 1024 };
+enum { ROLLOUT_FAILURE_TEXT_MAX = 2048 };
 
 /* Polls the tracker until a version or build is current, or its rollout has another result. */
 struct rollout_waiter {
@@ -80,7 +80,7 @@ void rollout_waiter_show_progress(struct rollout_waiter *waiter, const struct ro
 /* Prints the rollout and its finding, unless the waiter is brief. */
 void rollout_waiter_show_rollout(const struct rollout_waiter *waiter, const struct rollout_observation *observed);
 
-/* Says in one sentence why the version or build is not current. */
+/* Says in one sentence why the version or build is not current. After hangs, it adds the advice for them. */
 void rollout_waiter_describe_failure(const struct rollout_waiter *waiter, const struct rollout_observation *observed,
                                      char out[ROLLOUT_FAILURE_TEXT_MAX]);
 

@@ -62,6 +62,7 @@ qvtctl_tests(soak FILES idle_connections many_streams)
 sampled_tests(endpoints CI
     Endpoints.test_each_answer_has_its_kind_and_its_time
     Endpoints.test_a_removed_endpoint_asks_once_and_a_tolerated_one_never)
+sampled_tests(hangs CI Hangs.test_a_finding_says_that_callers_gave_up_and_its_advice_works)
 sampled_tests(holds CI Quick.test_a_drain_cuts_the_request_that_keeps_a_slot SLOW Slow)
 sampled_tests(pin_drains CI Quick.test_a_stop_waits_for_a_new_user_but_not_for_a_scraper SLOW Slow)
 sampled_tests(pin_guard CI Haproxy)

@@ -59,6 +59,10 @@ class EndpointsCase(GuardCase):
 
     def release(self):
         self.new = self.add_build("new", "silos 2,")
+        self.find_users()
+
+    def find_users(self):
+        """Each rollout gives its target other users."""
         self.users = {build: [user for user in USERS if self.found(user) == [build]] for build in ("old", "new")}
 
     def send(self, user, request, headers="connection: close", body=b""):

@@ -42,7 +42,7 @@ static int leave(struct caller_wait silo, const char *path, int count, long wait
     const struct caller_wait wait = wait_at(silo, path, wait_ms);
     int hung = 0;
     for (int i = 0; i < count; i++) {
-        hung += hangs_add_left_request(&hangs, &wait, false, tolerated);
+        hung += hangs_add_left_request(&hangs, &wait, false, tolerated) == HANG_FOUND;
     }
     return hung;
 }

@@ -1,0 +1,123 @@
+#!/usr/bin/python3
+"""Requests that their callers leave: which of them count, and what the guard says about them."""
+
+import contextlib
+import os
+import re
+import shlex
+import subprocess
+import time
+from pathlib import Path
+
+import grpc
+
+from imports import harness
+from endpoints_case import EndpointsCase
+from haproxy import Caller
+from harness import PATIENCE_S, until
+
+NO_ANSWER = [PATIENCE_S, None]
+WARNING = "callers gave up on GET /poll, which the new build has never answered"
+
+
+class Hangs(EndpointsCase):
+    def leave(self, users, path):
+        """Each user waits for over a second, and then leaves. The user None sends no id."""
+        with contextlib.ExitStack() as callers:
+            for user in users:
+                caller = callers.enter_context(Caller(self.port))
+                caller.connection.request("GET", path, headers={"qvt-actor": user} if user else {})
+            self.get(self.users["old"][0])  # so HAProxy has begun to time the requests
+            time.sleep(1.3)
+        return True
+
+    def visit(self, build, path):
+        for user in self.users[build]:
+            self.assertEqual(build, self.get(user, path))
+
+    def failing_endpoints(self):
+        """A last endpoint shows that the tracker has all earlier votes."""
+        self.visit("new", "/end")
+        until(lambda: self.votes("GET /end", "target"))
+        return {name for side in ("current", "target") for name, votes in self.table(side).items() if votes.get("failed")}
+
+    def test_a_finding_says_that_callers_gave_up_and_its_advice_works(self):
+        self.start(endpoints=["GET /old/*"])
+        self.release()
+        self.visit("old", "/orders/1")
+        self.new["/orders/2"] = NO_ANSWER
+        self.until_stopped("ROLLED_BACK", lambda: self.leave(self.users["new"], "/orders/2"))
+
+        status = self.ctl("rollout", "status", "Order")
+        self.assertRegex(status, r"finding +GET /orders/\* hung until the caller gave up for \d+ of \d+ users")
+        self.assertRegex(status, r"(?m)^GET /orders/\* .* \d+ hung  ")
+
+        self.ctl(*shlex.split(re.search(r"advice .*`qvtctl (.*)`", status)[1]))
+        self.ctl("rollout", "start", "Order", "new")
+        self.assertCountEqual(["GET /old/*", "GET /orders/*"], self.status()["rollout"]["tolerate"]["endpoints"])
+
+        self.find_users()
+        until(lambda: set(self.places(self.users["new"]).values()) == {"new"} and self.votes("GET /", "target"))
+        self.leave(self.users["new"], "/orders/2")
+        self.assertEqual(set(), self.failing_endpoints())
+        self.assertEqual(0, self.compared("target")[1])
+
+    def test_a_finding_says_that_callers_gave_up_even_if_they_have_no_ids(self):
+        self.start()
+        self.release()
+        self.visit("old", "/pay")
+        self.new["/pay"] = NO_ANSWER
+        self.until_stopped("ROLLED_BACK", lambda: self.leave([None] * 60, "/pay"))
+
+        status = self.ctl("rollout", "status", "Order")
+        self.assertIn("Requests hung until their callers gave up, most often at GET /pay", status)
+        self.assertIn("--tolerate-endpoint 'GET /pay'", status)
+
+    def test_left_polls_of_both_builds_count_as_nothing(self):
+        self.start()
+        self.release()
+        self.old["/poll"] = self.new["/poll"] = NO_ANSWER
+        self.leave(self.users["old"], "/poll")
+        self.leave(self.users["new"], "/poll")
+
+        self.assertEqual(set(), self.failing_endpoints())
+        self.assertEqual((0, 0), (self.compared("current")[1], self.compared("target")[1]))
+        self.assertEqual([], self.progress("unansweredEndpoints"))
+
+    def test_a_new_endpoint_without_an_answer_gets_one_warning_and_no_verdict(self):
+        self.start()
+        self.release()
+        log = Path(self.folder, "release.log")
+        release = subprocess.Popen([harness.QVTCTL, "release", "Order", "new", "--start=true", "--stop=true"],
+                                   stdout=subprocess.DEVNULL, stderr=self.enterContext(log.open("w")),
+                                   env={**os.environ, "QVT_ENDPOINTS": self.server.grpc})
+        self.addCleanup(release.wait)
+        self.addCleanup(release.kill)
+
+        self.visit("new", "/")
+        self.new["/poll"] = NO_ANSWER
+        self.leave(self.users["new"], "/poll")
+        self.router.until_says(WARNING)
+        until(lambda: WARNING in log.read_text())
+        self.assertIn(WARNING, self.ctl("rollout", "status", "Order"))
+
+        self.leave(self.users["new"], "/poll")
+        self.assertEqual(set(), self.failing_endpoints())
+        self.assertEqual(1, log.read_text().count(WARNING))
+
+        del self.new["/poll"]
+        self.visit("new", "/poll")
+        until(lambda: self.progress("unansweredEndpoints") == [])
+        self.assertIsNone(release.poll())
+
+    def test_the_tracker_refuses_a_report_with_a_bad_name_or_too_many_names(self):
+        stub = self.serve().stub()
+        for fields in ({"hung_calls": 1, "hung_endpoint": "GET /\x1b"}, {"unanswered_endpoints": ["GET /\n"]},
+                       {"unanswered_endpoints": ["GET /"] * 9}):
+            with self.subTest(fields), self.assertRaises(grpc.RpcError) as refusal:
+                stub.ReportProxy(harness.messages().ReportProxyRequest(actor_type="Order", proxy_id=1, report=1, **fields))
+            self.assertEqual(grpc.StatusCode.INVALID_ARGUMENT, refusal.exception.code())
+
+
+if __name__ == "__main__":
+    harness.main()
