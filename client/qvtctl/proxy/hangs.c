@@ -21,7 +21,7 @@ static enum hang_verdict judge_wait(const struct caller_wait *wait, long usual_m
     if (usual_ms == USUAL_WAIT_UNKNOWN) {
         return wait->is_on_target && !wait->has_silo_served ? HANG_FOUND : HANG_UNJUDGED;
     }
-    return wait->wait_ms / HANG_FACTOR >= usual_ms ? HANG_FOUND : HANG_NONE;
+    return wait->wait_ms / HANG_FACTOR >= usual_ms ? HANG_FOUND : HANG_USUAL_WAIT;
 }
 
 enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,

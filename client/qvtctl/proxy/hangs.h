@@ -26,7 +26,8 @@ struct caller_wait {
 void hangs_add_answer(struct hangs *hangs, const struct caller_wait *wait);
 
 enum hang_verdict {
-    HANG_NONE,
+    HANG_NONE,       /* the caller has left early, or the endpoint is tolerated */
+    HANG_USUAL_WAIT, /* the caller has waited long, but that is usual at the endpoint */
     HANG_FOUND,
     HANG_UNJUDGED /* the caller has waited long, but the endpoint has no usual wait */
 };

@@ -17,7 +17,7 @@ void left_endpoints_set_rollout(struct left_endpoints *left, uint64_t rollout)
 void left_endpoints_add(struct left_endpoints *left, const struct endpoint_name *endpoint, uint16_t slot,
                         enum hang_verdict verdict)
 {
-    if (verdict == HANG_NONE) {
+    if (verdict != HANG_FOUND && verdict != HANG_UNJUDGED) {
         return;
     }
 

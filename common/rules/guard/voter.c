@@ -53,6 +53,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
     }
     if (rollout != voter->rollout) {
         memset(voter->has_failed, 0, sizeof voter->has_failed);
+        memset(voter->expects_target, 0, sizeof voter->expects_target);
         voter->has_history = voter->served_paths[SIDE_CURRENT] > 0;
         voter->failing.text[0] = '\0';
         voter->failing_lead = 0;
@@ -150,6 +151,11 @@ static void count_served(struct voter *voter, size_t path, enum side side)
 
 static bool is_one_sided(const struct voter *voter, size_t path, enum side side)
 {
+    /* Otherwise the target's first answers to a long poll would be compared with sums that have no polls. */
+    if (side == SIDE_CURRENT && voter->expects_target[path]) {
+        return false;
+    }
+
     return voter->served[side][path] >= votes_one_sided_min(side) && voter->served[votes_other_side(side)][path] == 0 &&
            voter->served_paths[votes_other_side(side)] > 0;
 }
@@ -291,6 +297,11 @@ static size_t hash_of_endpoint(const char *name)
 bool voter_has_target_served(const struct voter *voter, const char *endpoint)
 {
     return voter->served[SIDE_TARGET][hash_of_endpoint(endpoint)] > 0;
+}
+
+void voter_expect_target_answer(struct voter *voter, const char *endpoint)
+{
+    voter->expects_target[hash_of_endpoint(endpoint)] = true;
 }
 
 void voter_cast_vote(struct voter *voter, const struct voter_request *request)

@@ -43,6 +43,7 @@ struct voter {
     bool has_moved_users;                     /* at 100 %, the target has served users whose pins had ended */
     uint8_t served[SIDE_COUNT][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[SIDE_COUNT];        /* how many of these numbers are not 0 */
+    bool expects_target[VOTER_PATHS];         /* as voter_expect_target_answer says */
     bool has_failed[SIDE_COUNT][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
     uint32_t unreliable_until_s[VOTER_PATHS]; /* until then, a failure of the current build there is recent */
     bool has_history;                         /* the proxy has seen answers from before the rollout */
@@ -92,6 +93,10 @@ void voter_cast_vote(struct voter *voter, const struct voter_request *request);
 /* Whether the target has answered the endpoint without an error in this rollout. Endpoints with the same hash count as
  * one. */
 bool voter_has_target_served(const struct voter *voter, const char *endpoint);
+
+/* Records that the target lets callers wait at a slow endpoint, as the current build does. So both builds have that
+ * endpoint, although the target may not have answered yet. */
+void voter_expect_target_answer(struct voter *voter, const char *endpoint);
 
 /* Empties the batches, after they have gone into a report. */
 void voter_clear_batches(struct voter *voter);

@@ -36,6 +36,7 @@ static void an_endpoint_is_unanswered_until_the_target_serves_it(void)
 {
     begin_rollout();
     leave(&PAY, 3, HANG_NONE);
+    leave(&PAY, 3, HANG_USUAL_WAIT);
     leave(&PAY, 3, HANG_FOUND);
     leave(&POLL, 3, HANG_UNJUDGED);
     EXPECT_EQUAL(list_unanswered(LEFT_FOR_TRACKER), 1);
