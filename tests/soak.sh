@@ -16,6 +16,7 @@ races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
 proxy       the tests of the proxy and of web services that CI leaves out
+failures    good and bad builds with noisy callers, with today's code and with the last release
 floods      floods and bad input against the optimised tracker, with strict limits for its memory
 long        the other long tests: the guard's worlds, demos, other languages, and qvt in other CMake projects
 load        CI's tests of whole programs, while other processes keep all cores busy
@@ -108,6 +109,16 @@ soak_fuzz() {
 soak_proxy() {
     build_long_tests
     suite proxy-tests asan -j "$places" -L soak -L proxy
+}
+
+# Short steps can hide a fault, so the good builds also run with the default steps.
+soak_failures() {
+    local table=$root/tests/integration/failures
+    local -x QVT_BIN_DIR=$root/build/release/bin
+    require build-failures build release qvtd qvtctl failures_picker failures_silo
+
+    check_aloud "failures-compared-$QVT_SEED" "$python" -B "$table/compare.py"
+    check "failures-default-steps-$QVT_SEED" "$python" -B "$table/prove.py" --at-once 16 '_with_default_steps$'
 }
 
 soak_floods() {

@@ -24,11 +24,17 @@ def classes_in(module_name):
     return sorted({name.split(".")[-2] for name in names_in(suite)})
 
 
-def run_one(folder, name):
-    began = time.monotonic()
+def run_alone(folder, name, environment=None):
+    """Runs one test in a process of its own. Returns the ended process, whose stdout has all output."""
     module = name.partition(".")[0]
     command = [sys.executable, "-B", "-c", f"import imports, {module}; imports.harness.main()", name]
-    done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")
+    return subprocess.run(command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          errors="replace")
+
+
+def run_one(folder, name):
+    began = time.monotonic()
+    done = run_alone(folder, name)
     summary = f"{name} ({time.monotonic() - began:.0f} s)\n"
     print(f"ok    {summary}" if done.returncode == 0 else f"FAIL  {summary}{done.stdout}\n", end="", flush=True)
     return done.returncode == 0

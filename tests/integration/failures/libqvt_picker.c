@@ -1,30 +1,29 @@
-/* Lends libqvt to a caller of row_libqvt.py. It reads one word from each line of stdin:
+/* Lends libqvt to a caller of libqvt_callers.py. It reads two words from each line of stdin:
  *
- *   an actor's id    prints the port of the silo that the library picks, or 0
- *   "silent"         tells the library that the last silo has not answered */
+ *   TYPE ACTOR            prints "ID PORT INCARNATION" of the silo that the library picks, or an empty line
+ *   silent INCARNATION    tells the library that this silo has not answered */
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "qvt/qvt.h"
 
-static unsigned pick_port(qvt_client *client, const char *actor_id, uint64_t *incarnation)
+static void print_pick(qvt_client *client, const char *actor_type, const char *actor_id)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
-    request.actor_type = "Cart";
+    request.actor_type = actor_type;
+    request.version = "1.0.0";
     request.actor_id = actor_id;
 
-    qvt_find_result *picked;
-    if (qvt_client_pick(&picked, client, &request, NULL) != QVT_OK) {
-        return 0;
+    qvt_find_result *picked = NULL;
+    if (qvt_client_pick(&picked, client, &request, NULL) == QVT_OK && qvt_find_result_count(picked) > 0) {
+        const qvt_found_silo *silo = qvt_find_result_silo(picked, 0);
+        printf("%s %u %" PRIu64, silo->silo_id, (unsigned)silo->port, silo->incarnation);
     }
 
-    unsigned port = 0;
-    if (qvt_find_result_count(picked) > 0) {
-        port = qvt_find_result_silo(picked, 0)->port;
-        *incarnation = qvt_find_result_silo(picked, 0)->incarnation;
-    }
+    printf("\n");
     qvt_find_result_free(picked);
-    return port;
 }
 
 int main(void)
@@ -35,12 +34,11 @@ int main(void)
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
 
-    uint64_t incarnation = 0;
-    for (char word[32]; scanf("%31s", word) == 1;) {
-        if (strcmp(word, "silent") == 0) {
-            qvt_client_note_silence(client, incarnation);
+    for (char first[32], second[32]; scanf("%31s %31s", first, second) == 2;) {
+        if (strcmp(first, "silent") == 0) {
+            qvt_client_note_silence(client, strtoull(second, NULL, 10));
         } else {
-            printf("%u\n", pick_port(client, word, &incarnation));
+            print_pick(client, first, second);
         }
     }
 

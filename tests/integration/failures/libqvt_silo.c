@@ -1,33 +1,72 @@
 /* A silo for the row of libqvt. It counts its calls as docs/actors/life.md says.
  *
- * usage: failures_silo ID FAULT [uncounted]
+ * usage: failures_silo ID FAULT SECONDS OPTION...
  *
- * FAULT is the name of a Fault in table.py, or "none". With `uncounted`, the silo does not report its failed calls.
- * Each connection has one request, "ACTOR METHOD ARGUMENT\n", and one answer, "ok\n" or "error\n". */
+ * FAULT is the name of a Fault in table.py or of a SiloFault in actor_shop.py, or "none". It begins after SECONDS.
+ *
+ *   reports-starts      the silo reports the start of each call, so libqvt can count a hang
+ *   reports-failures    the silo reports its failed calls, and not only the good ones
+ *   has-vault           the silo has the actor type Vault beside Cart
+ *   calls-vault         for the argument "savings", a cart calls a vault in the same silo
+ *
+ * Each connection has one request, "TYPE ACTOR METHOD ARGUMENT\n", and one answer, "ok\n" or "error\n".
+ * In each build, a call with the argument "busy" gets an error, and one with "stuck" fails without an answer. */
 #include <arpa/inet.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "qvt/qvt.h"
 
 /* The reported latency is fixed, so that a busy machine makes no build look slow. */
-enum { LATENCY_US = 100, LEASE_TTL_MS = 9000, SLOW_SEARCH_S = 2 };
+enum { LATENCY_US = 100, SLOW_SEARCH_S = 2 };
 
 struct request {
-    char actor[32], method[32], argument[32];
+    char type[32], actor[32], method[32], argument[32];
 };
 
 static const char *fault;
-static bool reports_failures;
+static time_t fault_begins_s;
+static char **options; /* ends with NULL */
 static qvt_activity *activity;
 static qvt_silo *silo;
 
 static bool equals(const char *left, const char *right)
 {
     return strcmp(left, right) == 0;
+}
+
+static time_t now_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+static bool has_fault(const char *name)
+{
+    return equals(fault, name) && now_s() >= fault_begins_s;
+}
+
+static bool has_option(const char *name)
+{
+    for (char **option = options; *option != NULL; option++) {
+        if (equals(*option, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_call(const char *type, const struct request *request, bool has_failed)
+{
+    if (!has_failed || has_option("reports-failures")) {
+        qvt_client_note_method(qvt_silo_client(silo), type, request->actor, request->method, LATENCY_US, has_failed);
+    }
 }
 
 static bool send_text(int link, const char *text)
@@ -39,20 +78,20 @@ static bool send_text(int link, const char *text)
 
 static bool pay(int link, const char *amount)
 {
-    while (equals(fault, "HANG")) {
+    while (has_fault("HANG")) {
         pause();
     }
 
-    if (equals(fault, "CLOSED_DURING_ANSWER")) {
+    if (has_fault("CLOSED_DURING_ANSWER")) {
         send_text(link, "o");
     }
-    if (equals(fault, "CLOSED_BEFORE_ANSWER") || equals(fault, "CLOSED_DURING_ANSWER")) {
+    if (has_fault("CLOSED_BEFORE_ANSWER") || has_fault("CLOSED_DURING_ANSWER")) {
         shutdown(link, SHUT_RDWR);
     }
 
-    const char *known_characters = equals(fault, "UNREADABLE_REQUEST") ? "0123456789" : "0123456789.";
+    const char *known_characters = has_fault("UNREADABLE_REQUEST") ? "0123456789" : "0123456789.";
     const bool is_readable = strspn(amount, known_characters) == strlen(amount);
-    return is_readable && !equals(fault, "ERROR");
+    return is_readable && !has_fault("ERROR");
 }
 
 static bool search(const char *words)
@@ -63,23 +102,50 @@ static bool search(const char *words)
     return !equals(words, "busy");
 }
 
+static bool browse(const struct request *request)
+{
+    if (equals(request->argument, "savings") && has_option("calls-vault")) {
+        report_call("Vault", request, false);
+    }
+    return !equals(request->argument, "busy");
+}
+
 static bool dispatch(int link, const struct request *request)
 {
+    if (has_fault("CRASH")) {
+        raise(SIGKILL);
+    }
+    while (has_fault("HANG_ALL") || (has_fault("HANG_VAULT") && equals(request->type, "Vault"))) {
+        pause();
+    }
+
     if (equals(request->method, "search")) {
         return search(request->argument);
     }
-    if (equals(request->method, "pay") && !equals(fault, "MISSING_METHOD")) {
+    if (equals(request->method, "pay") && !has_fault("MISSING_METHOD")) {
         return pay(link, request->argument);
     }
-    return equals(request->method, "browse");
+    return equals(request->method, "browse") && browse(request);
 }
 
 /* ---- serving */
 
+static bool is_dropped(const struct request *request)
+{
+    return equals(request->argument, "stuck") || (has_fault("DROP") && equals(request->argument, "odd"));
+}
+
+/* The connection stays open until the caller gives up. */
+static void drop_request(FILE *connection, const struct request *request)
+{
+    report_call(request->type, request, true);
+    (void)fgetc(connection);
+}
+
 static void serve_request(int link, const struct request *request)
 {
     qvt_actor *actor;
-    if (qvt_activity_actor(&actor, activity, "Cart", request->actor) != QVT_OK) {
+    if (qvt_activity_actor(&actor, activity, request->type, request->actor) != QVT_OK) {
         abort();
     }
 
@@ -88,20 +154,27 @@ static void serve_request(int link, const struct request *request)
     const bool is_sent = send_text(link, has_succeeded ? "ok\n" : "error\n");
     qvt_actor_call_ended(actor);
 
-    const bool has_failed = !has_succeeded || !is_sent;
-    if (!has_failed || reports_failures) {
-        qvt_client_note_method(qvt_silo_client(silo), "Cart", request->actor, request->method, LATENCY_US, has_failed);
-    }
+    report_call(request->type, request, !has_succeeded || !is_sent);
     qvt_actor_release(actor);
 }
 
 /* A request that its caller has broken off is no call. */
+static bool read_request(FILE *connection, struct request *out)
+{
+    char line_end;
+    return fscanf(connection, "%31s %31s %31s %31s%c", out->type, out->actor, out->method, out->argument, &line_end) ==
+           5;
+}
+
 static void *serve_connection(void *connection)
 {
     struct request request;
-    char line_end;
-    if (fscanf(connection, "%31s %31s %31s%c", request.actor, request.method, request.argument, &line_end) == 4) {
-        serve_request(fileno(connection), &request);
+    if (read_request(connection, &request)) {
+        if (is_dropped(&request)) {
+            drop_request(connection, &request);
+        } else {
+            serve_request(fileno(connection), &request);
+        }
     }
 
     fclose(connection);
@@ -130,7 +203,7 @@ static uint16_t open_port(int listener)
         return 0;
     }
 
-    if (!equals(fault, "CLOSED_PORT") && listen(listener, SOMAXCONN) != 0) {
+    if (!has_fault("CLOSED_PORT") && listen(listener, SOMAXCONN) != 0) {
         return 0;
     }
     return ntohs(here.sin_port);
@@ -138,13 +211,17 @@ static uint16_t open_port(int listener)
 
 static qvt_status start_silo(const char *id, uint16_t port)
 {
+    static const qvt_actor_version VERSIONS[] = {
+        {.actor_type = "Cart", .version = "1.0.0"},
+        {.actor_type = "Vault", .version = "1.0.0"},
+    };
+
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = id;
     who.address = "127.0.0.1";
     who.port = port;
-    who.versions = &(qvt_actor_version){.actor_type = "Cart", .version = "1.0.0"};
-    who.version_count = 1;
-    who.lease_ttl_ms = LEASE_TTL_MS;
+    who.versions = VERSIONS;
+    who.version_count = has_option("has-vault") ? 2 : 1;
 
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     life.silo = &who;
@@ -155,14 +232,20 @@ static qvt_status start_silo(const char *id, uint16_t port)
 int main(int argc, char **argv)
 {
     const int listener = socket(AF_INET, SOCK_STREAM, 0);
-    if (argc < 3 || listener < 0) {
+    if (argc < 4 || listener < 0) {
         return 2;
     }
     fault = argv[2];
-    reports_failures = argc == 3;
+    fault_begins_s = now_s() + strtol(argv[3], NULL, 10);
+    options = &argv[4];
+
+    /* Without an activity, the functions qvt_actor_* do nothing. */
+    if (has_option("reports-starts") && qvt_activity_new(&activity, NULL) != QVT_OK) {
+        return 1;
+    }
 
     const uint16_t port = open_port(listener);
-    if (port == 0 || qvt_activity_new(&activity, NULL) != QVT_OK || start_silo(argv[1], port) != QVT_OK) {
+    if (port == 0 || start_silo(argv[1], port) != QVT_OK) {
         return 1;
     }
 

@@ -1,25 +1,45 @@
-"""A tracker, the proxy, two builds of a shop, and users who call the shop during its release."""
+"""A shop behind the proxy, and the users who call it."""
 
-import random
+import resource
 import subprocess
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 
+import tracker
 from imports import harness
-from table import Fault, Outcome, Row, rollout_state, told_failures
+from scene import Moment, Scene, SceneRow
+from table import Fault
+from web_users import User, Visit
 
 import haproxy
 
-USERS = 50
-STEPS = "50%:30s,100%:10s"
 HEARTBEAT_S = 3
 
-# The guard may wait two minutes for a suspicion to clear, in each step.
-RELEASE_TIMEOUT_S = 360
+
+@dataclass(frozen=True, kw_only=True)
+class WebScene(Scene):
+    """Without a release, the old build gets the fault after the warm-up."""
+
+    visit: Visit
+    users: int = 50
+    users_begin: Moment | None = None  # until then, the proxy sees no request; None: before the warm-up
+
+    steps: str | None = "50%:30s,100%:10s"
+    warm_up_s: int = 6
+    limit_s: int = 360  # the guard may wait two minutes for a suspicion to clear, in each step
+
+    def evidence(self):
+        return self.visit.evidence(self.fault)
 
 
-class ProxiedShop(Row):
+def allow_many_sockets():
+    """This process has two sockets for each user, because it also runs the shops."""
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+
+
+class ProxiedShop(SceneRow):
+    policy_flags = ("--tolerate-latency=30s",)
     shop_class = None
 
     def proxy_flags(self):
@@ -27,10 +47,6 @@ class ProxiedShop(Row):
 
     def connect(self, user):
         """Returns a client of web_clients.py."""
-        raise NotImplementedError
-
-    def act(self, case, client, chance):
-        """Makes the calls that the case is about. Returns whether they went well."""
         raise NotImplementedError
 
     def start(self, *words):
@@ -41,77 +57,55 @@ class ProxiedShop(Row):
     def deploy(self, build, fault=None):
         """The shop runs in this process. The wrapper only registers it, and does not notice a closed port."""
         port = harness.free_port()
-        shop = self.shop_class(port, fault)
+        shop = self.shop_class(port, build, fault)
         self.addCleanup(shop.close)
 
         self.start("silo", "run", build, f"--port={port}", "--service=shop", f"--build={build}", f"--ttl={3 * HEARTBEAT_S}s",
                    "--check=true", "--drain-timeout=1s", "--", "sleep", "1h")
-        harness.until(lambda: self.server.curl("GET", f"/v1/silos/{build}").status == 200, what=f"the silo {build}")
+        tracker.wait_for_silo(self.server, build)
         return shop
 
     def open_shop(self):
-        self.server = self.serve(long_leases=False)
-        harness.qvtctl("policy", "set", "shop", f"--steps={STEPS}", "--tolerate-latency=30s", server=self.server, check=True,
-                       timeout_s=None)
-        self.deploy("old")
+        self.old_shop = self.deploy("old")
 
         self.port = harness.free_port()
         self.start("route", "haproxy", "shop", "--run", f"--listen=127.0.0.1:{self.port}", "--stop-timeout=1s",
                    *self.proxy_flags())
         harness.until(lambda: haproxy.is_open(self.port), what="the start of the proxy")
 
-        client = self.client("first")
-        harness.until(lambda: client.call("browse"), what="the first answer")
+        if not self.scene.users_begin:
+            client = self.client("first")
+            harness.until(lambda: client.call("browse"), what="the first answer")
 
     def client(self, user):
         client = self.connect(user)
         self.addCleanup(client.close)
         return client
 
-    def visit(self, case, client, chance):
-        while not self.is_over.wait(chance.uniform(1, 6)):
-            self.results.append(client.call("browse"))
-            self.results.append(self.act(case, client, chance))
+    def start_callers(self):
+        allow_many_sockets()
+        for number in range(self.scene.users):
+            self.in_background(self.visit, User(self, self.client(f"user-{number}")))
 
-    def release(self, case):
-        harness.until(lambda: len(self.results) >= 2 * USERS, what="calls before the release")
-        shop = self.deploy("new", case)
+    def visit(self, user):
+        if self.wait_for(self.scene.users_begin):
+            self.scene.visit.run(user)
+
+    def start_new_build(self):
+        self.in_background(self.expect_user, self.deploy("new", self.scene.fault))
+
+    def expect_user(self, shop):
+        harness.until(lambda: shop.has_user.is_set() or self.is_over.is_set(), self.scene.limit_s)
+        self.assertTrue(shop.has_user.is_set(), "no user has reached the new build")
 
         # If its port is closed from the start, a silo gets no users, and the rollout waits for it.
-        if case == Fault.CLOSED_PORT:
-            self.assertTrue(shop.has_user.wait(harness.PATIENCE_S))
+        if self.scene.fault == Fault.CLOSED_PORT:
             shop.close()
 
-        def has_ended():
-            self.is_over.wait(1)
-            return rollout_state(self.server, "shop") in ("COMPLETED", "FROZEN", "ROLLED_BACK")
+    def follow_status(self):
+        self.old_shop.fault = self.scene.fault
+        return super().follow_status()
 
-        harness.until(has_ended, RELEASE_TIMEOUT_S, "the end of the rollout")
-
-    def last_count(self):
+    def wait_for_last_reports(self):
         """Waits for a report of the proxy and the heartbeats after it."""
         time.sleep(2 * HEARTBEAT_S)
-        return told_failures(self.server)
-
-    def play(self, case):
-        self.open_shop()
-        self.results, self.is_over = [], threading.Event()
-        seed = harness.seed()
-
-        # Each user loads the page only once, as behind a service worker. So all tabs are from the old build.
-        clients = [self.client(f"user-{number}") for number in range(USERS)]
-        for client in clients:
-            self.assertTrue(client.call("page"))
-
-        with ThreadPoolExecutor(USERS) as pool:
-            visits = [pool.submit(self.visit, case, client, random.Random(f"{seed}/{client.user}")) for client in clients]
-            try:
-                self.release(case)
-            finally:
-                self.is_over.set()
-        for visit in visits:
-            visit.result()
-
-        print(harness.qvtctl("rollout", "status", "shop", server=self.server, timeout_s=None, stderr=subprocess.STDOUT).stdout)
-        return Outcome(calls=len(self.results), seen=self.results.count(False), told=self.last_count(),
-                       state=rollout_state(self.server, "shop"))

@@ -1,146 +1,148 @@
-"""The row of callers that pick their silos with libqvt. libqvt_silo.c has the protocol."""
+"""The row of callers that pick their silos with libqvt. ActorScene and Callers explain the settings of a scene."""
 
-import os
-import random
-import socket
-import subprocess
-import threading
-import time
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
+from dataclasses import replace
 
-from imports import harness
-from table import Counted, Fault, Habit, Limit, Outcome, Row, Stopped, rollout_state, told_failures
-
-PROGRAMS = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin"))
-ACTORS = 1000
-DEADLINE_S = 5
-HEARTBEAT_S = 3
-HANG_S = 30
-RELEASE_TIMEOUT_S = 900
+from actor_shop import ActorScene, ActorShop, SiloFault
+from libqvt_callers import Callers
+from scene import after_start, before_end
+from table import (Avoided, Counted, Fault, Healthy, Held, Limit, MayBeRejected, MayComplete, Passes, Rejected, RolledBack,
+                   Stopped)
 
 REPORTED = Counted("libqvt does not see your connections. The fault is **missed** unless the silo "
                    "[counts such a call as failed](../actors/life.md#which-calls-count-as-failed).")
-AVOIDED = Counted("After each unanswered call, its caller [avoids the silo](../actors/caller.md#when-a-silo-does-not-answer) "
-                  "for up to 80 s. With only one caller, steps that are shorter than the default can end "
-                  "before the guard has enough failures.")
+HUNG = Counted("The silo must report the start of each call. It counts a call as failed after `hang_ms` (30 s), "
+               "so a step must last longer.")
 UNREACHED = Stopped("The silo has no calls to count. But its callers "
                     "[report that it does not answer](guard.md#builds-that-callers-cannot-reach).")
 
 
-class Caller:
-    """Reports each silo that gives no whole answer, as docs/actors/caller.md says."""
-
-    def __init__(self, picker, chance):
-        self.picker, self.chance = picker, chance
-
-    def send(self, request):
-        """Returns the connection."""
-        actor = f"cart-{self.chance.randrange(ACTORS)}"
-        print(actor, file=self.picker.stdin, flush=True)
-        port = int(self.picker.stdout.readline())
-
-        link = socket.create_connection(("127.0.0.1", port), DEADLINE_S)
-        link.sendall(f"{actor} {request}".encode())
-        return link
-
-    def call(self, request):
-        try:
-            with self.send(f"{request}\n") as link, link.makefile() as lines:
-                answer = lines.readline()
-        except OSError:
-            answer = ""
-
-        if not answer.endswith("\n"):
-            print("silent", file=self.picker.stdin, flush=True)
-        return answer == "ok\n"
-
-    def give_up(self, request):
-        with self.send(request):
-            time.sleep(0.1)
-        return False
-
-    def act(self, case):
-        """With a habit, one call in three goes wrong, on both builds."""
-        if isinstance(case, Fault):
-            return self.call("pay 9.99")
-        if self.chance.random() > 1 / 3:
-            return self.call("search easy")
-
-        match case:
-            case Habit.CANCEL:
-                return self.give_up("search slow\n")
-            case Habit.RETRY:
-                return all([self.call("search busy"), self.call("search easy")])
-            case Habit.BROKEN_UPLOAD:
-                return self.give_up("search ea")
+# ---- the manual's table
 
 
-class Libqvt(Row):
-    ctl_timeout_s = None
+def table_scene(case, cell, caller_count=4):
+    """One call in five meets the fault. With a habit, one search in three goes wrong, on both builds."""
+    if isinstance(case, Fault):
+        fault, requests = case, {"pay 9.99": 1 / 5}
+    else:
+        fault, requests = None, {case: 1 / 15, "search easy": 2 / 15}
+
+    callers = Callers(caller_count, rate=25 * caller_count, wait_s=5, requests=requests)
+    return ActorScene(cell, fault, callers=callers, silos=1, reports_starts=True, steps="50%:30s,100%:10s", limit_s=300)
+
+
+TABLE_VARIANTS = {
+    "hang_with_one_caller": table_scene(Fault.HANG, Counted(), caller_count=1).with_default_steps(),
+    "closed_and_not_counted": replace(table_scene(Fault.CLOSED_BEFORE_ANSWER, Limit()), reports_failures=False),
+}
+
+# ---- good builds. In a name, 5x3 means five callers, and three silos of each build.
+
+LAST_CALL_IS_LOST = Callers(is_cut_off=True, begin=before_end(6), calls_max=1)
+
+NOISY_CALLERS = {
+    "clean": ActorScene(Passes()),
+    "noise_1x1": ActorScene(Passes(), noise=0.01, callers=Callers(rate=40), silos=1),
+    "noise_1x3": ActorScene(Passes(), noise=0.02, callers=Callers(rate=60, threads=4)),
+    "noise_5x3": ActorScene(Passes(), noise=0.02, callers=Callers(5, rate=40)),
+    "idle": ActorScene(Passes(), callers=Callers(end=before_end(6)), more_callers=(LAST_CALL_IS_LOST,)),
+    "idle_noise": ActorScene(Passes(), noise=0.02, callers=Callers(5, end=before_end(6)), more_callers=(LAST_CALL_IS_LOST,),
+                             silos=1),
+    "stuck": ActorScene(Passes(), callers=Callers(rate=50, carts=200, has_stuck_cart=True), silos=4),
+}
+
+
+def cut_off_scene(cell, threads=1, **settings):
+    """One caller reaches no silo. For 50 s, nobody else calls the new build."""
+    find_carts_of_each_build = Callers(rate=75, begin=after_start(0), calls_max=150)
+    call_old_build = Callers(cart_on="old", begin=after_start(4))
+    cut_off = Callers(threads=threads, cart_on="new", is_cut_off=True, wait_s=5, begin=after_start(9))
+    return ActorScene(cell, callers=Callers(threads=threads, begin=after_start(54)), warm_up_s=0,
+                      more_callers=(find_carts_of_each_build, call_old_build, cut_off), **settings)
+
+
+CUT_OFF_CALLERS = {
+    "cut": cut_off_scene(Passes()),
+    "cut_at_small_step": cut_off_scene(Passes(), steps="5%:60s,100%:10s", limit_s=130),
+    "cut_threads": cut_off_scene(MayBeRejected("The picks of several waiting threads look like answered calls."), threads=4),
+}
+
+ONE_VAULT_CALL = Callers(vault_share=1, calls_max=1)
+
+RARE_TYPES = {
+    "type_rare": ActorScene(Passes(), noise=0.02, more_callers=(Callers(vault_share=1, rate=1 / 45),)),
+    "type_rare_1x1": ActorScene(Passes(), noise=0.02, callers=Callers(vault_share=0.01), silos=1, steps="50%:60s,100%:0s"),
+    "type_few": ActorScene(Passes(), noise=0.02, callers=Callers(5, vault_share=0.05, vaults=1)),
+    "type_unused": ActorScene(Passes(), noise=0.02, callers=Callers(requests={"browse savings": 0.1}),
+                              old_carts_call_vault=True, has_monitor=True),
+    "type_lost": ActorScene(Passes(), noise=0.02, more_callers=(ONE_VAULT_CALL, replace(LAST_CALL_IS_LOST, vault_share=1)),
+                            limit_s=220),
+}
+
+# ---- bad builds
+
+ONE_BROKEN_SILO = {
+    "kill_one": ActorScene(Avoided(), SiloFault.CRASH, faulty_silos=1, fault_after_s=30, limit_s=70),
+    "kill_noise": ActorScene(Avoided(), SiloFault.CRASH, faulty_silos=1, fault_after_s=30, noise=0.02, callers=Callers(rate=60),
+                             steps="100%:60s", limit_s=70),
+    "hang_one": ActorScene(Avoided(), SiloFault.HANG_ALL, faulty_silos=1, fault_after_s=10, callers=Callers(threads=3, wait_s=2)),
+}
+
+# Nobody listens at the address that the new silos register.
+WRONG_ADDRESSES = {
+    "address_rare": ActorScene(Rejected(), Fault.CLOSED_PORT, callers=Callers(rate=1 / 12), limit_s=200),
+    "address_1": ActorScene(Rejected(), Fault.CLOSED_PORT, callers=Callers(rate=2), silos=1),
+    "address_12": ActorScene(Rejected(), Fault.CLOSED_PORT, callers=Callers(rate=5), silos=12),
+    "address_noise": ActorScene(Rejected(), Fault.CLOSED_PORT, noise=0.02, callers=Callers(5)),
+}
+
+HANGING_BUILDS = {
+    "hang_3": ActorScene(Rejected(), SiloFault.HANG_ALL, callers=Callers(wait_s=5)),
+    "hang_12": ActorScene(Rejected(), SiloFault.HANG_ALL, callers=Callers(wait_s=5), silos=12, limit_s=200),
+    "hang_late": ActorScene(Rejected(), SiloFault.HANG_ALL, fault_after_s=50, callers=Callers(5, wait_s=1), silos=1),
+}
+
+
+def drop_scene(callers, **settings):
+    """The new build drops 4 % of its calls. Both builds answer 1 % with an error."""
+    callers = replace(callers, rate=120, requests={"browse odd": 0.04, "browse busy": 0.01})
+    return ActorScene(Rejected(), SiloFault.DROP, callers=callers, steps="50%:80s,100%:20s", limit_s=150, **settings)
+
+
+DROPPED_CALLS = {
+    "drop_1x1": drop_scene(Callers(threads=4), silos=1),
+    "drop_1x3": drop_scene(Callers(threads=4), noise=0.01),
+    "drop_5x3": drop_scene(Callers(5), noise=0.01),
+    "drop_one_thread": drop_scene(Callers(wait_s=0.2), silos=1),
+    "hide": ActorScene(MayComplete("The silos do not report the calls that they drop, and they answer most calls."),
+                       SiloFault.DROP, callers=Callers(requests={"browse odd": 0.04}), reports_failures=False),
+}
+
+# This caller has so many threads that a hang hardly delays its other calls.
+MANY_THREADS = Callers(threads=40, vault_share=0.05, wait_s=5)
+
+HANGING_TYPES = {
+    "type_hang_5": ActorScene(Held(), SiloFault.HANG_VAULT, callers=Callers(threads=4, vault_share=0.05)),
+    "type_hang_20": ActorScene(Held(), SiloFault.HANG_VAULT, callers=Callers(threads=4, vault_share=0.2)),
+    "type_hang_long": ActorScene(Held(), SiloFault.HANG_VAULT, callers=Callers(threads=4, vault_share=0.2, wait_s=5),
+                                 limit_s=400),
+    "type_hang_late": ActorScene(Held(), SiloFault.HANG_VAULT, fault_after_s=20, noise=0.02,
+                                 callers=Callers(5, vault_share=0.05)),
+    "type_hang_threads": ActorScene(Held(), SiloFault.HANG_VAULT, callers=MANY_THREADS, steps="50%:40s,100%:5s"),
+    "type_hang_reported": ActorScene(RolledBack(), SiloFault.HANG_VAULT, callers=MANY_THREADS, reports_starts=True, limit_s=200),
+}
+
+# ---- no release. In both scenes, one call in 1,000 gets no answer.
+
+HEALTHY_SERVICES = {
+    "healthy_noise": ActorScene(Healthy(), noise=0.001, callers=Callers(rate=100), silos=4),
+    "healthy_stuck": ActorScene(Healthy(), callers=Callers(rate=100, wait_s=1, has_stuck_cart=True), silos=4),
+}
+
+
+class Libqvt(ActorShop):
     caller = "libqvt"
     cells = {Fault.CLOSED_BEFORE_ANSWER: REPORTED, Fault.CLOSED_DURING_ANSWER: REPORTED, Fault.MISSING_METHOD: REPORTED,
-             Fault.UNREADABLE_REQUEST: REPORTED, Fault.HANG: AVOIDED, Fault.CLOSED_PORT: UNREACHED}
-    silo_options = ()
-    caller_count = 4
-    policy = ("--steps=50%:30s,100%:10s",)
-
-    def start(self, program, *words, **variables):
-        environment = {**os.environ, "QVT_ENDPOINTS": self.server.grpc, **variables}
-        process = self.enterContext(subprocess.Popen([PROGRAMS / program, *words], env=environment, text=True,
-                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        self.addCleanup(process.kill)
-        return process
-
-    def deploy(self, build, fault):
-        self.start("failures_silo", build, fault, *self.silo_options, QVT_SERVICE="shop", QVT_BUILD=build)
-        harness.until(lambda: "ACTIVE" in self.server.curl("GET", f"/v1/silos/{build}").body, what=f"the silo {build}")
-
-    def keep_calling(self, caller, case):
-        while not self.is_over.wait(0.2):
-            self.results.extend([caller.call("browse all") for _ in range(4)])
-            self.results.append(caller.act(case))
-
-    def release(self, case):
-        harness.until(lambda: len(self.results) >= 300, what="calls before the release")
-        self.deploy("new", case.name if isinstance(case, Fault) else "none")
-
-        def has_ended():
-            time.sleep(1)
-            return rollout_state(self.server, "shop") in ("COMPLETED", "FROZEN", "ROLLED_BACK")
-
-        harness.until(has_ended, RELEASE_TIMEOUT_S, "the end of the rollout")
-
-    def play(self, case):
-        self.server = self.serve(long_leases=False)
-        self.ctl("policy", "set", "shop", *self.policy)
-        self.deploy("old", "none")
-
-        self.results, self.is_over = [], threading.Event()
-        seed = harness.seed()
-        callers = [Caller(self.start("failures_picker"), random.Random(f"{seed}/{number}"))
-                   for number in range(self.caller_count)]
-        with ThreadPoolExecutor(self.caller_count) as pool:
-            loops = [pool.submit(self.keep_calling, caller, case) for caller in callers]
-            try:
-                self.release(case)
-            finally:
-                self.is_over.set()
-        for loop in loops:
-            loop.result()
-
-        state = rollout_state(self.server, "shop")
-        print(self.ctl("rollout", "status", "shop"))
-        if case == Fault.HANG:
-            time.sleep(HANG_S)
-        time.sleep(2 * HEARTBEAT_S)
-        return Outcome(calls=len(self.results), seen=self.results.count(False), told=told_failures(self.server), state=state)
-
-    def test_a_hang_with_one_caller_and_the_default_steps(self):
-        """The caller avoids the silo after each hang, so the failures come slowly."""
-        self.caller_count, self.policy = 1, ()
-        self.prove(Fault.HANG, Counted())
-
-    def test_a_closed_connection_that_the_silo_does_not_count(self):
-        self.silo_options = ["uncounted"]
-        self.prove(Fault.CLOSED_BEFORE_ANSWER, Limit())
+             Fault.UNREADABLE_REQUEST: REPORTED, Fault.HANG: HUNG, Fault.CLOSED_PORT: UNREACHED}
+    scenes = (TABLE_VARIANTS | HANGING_TYPES | HANGING_BUILDS | WRONG_ADDRESSES | DROPPED_CALLS | ONE_BROKEN_SILO
+              | NOISY_CALLERS | CUT_OFF_CALLERS | RARE_TYPES | HEALTHY_SERVICES)
+    scene_of = staticmethod(table_scene)

@@ -8,7 +8,8 @@ import time
 from dataclasses import dataclass
 
 from imports import harness
-from table import CannotOccur, Counted, Fault, Habit, Limit, Outcome, Row, Stopped, rollout_state, told_failures
+from table import CannotOccur, Counted, Fault, Habit, Limit, Outcome, Row, Stopped
+from tracker import rollout_state, told_failures
 
 START_S = 180
 BASELINE_CALLS = 300
@@ -51,6 +52,7 @@ def build_shops():
 
 class Orleans(Row):
     caller = "Orleans client"
+    stopped_states = (*Row.stopped_states, "RUNNING")  # a rollout waits if its only new silo has crashed
     cells = {
         Fault.HANG: Counted("A grain's call counts as failed after `HangTime` (30 s), so a step must last longer. "
                             "If the caller's cancellation ends the method earlier, the call counts as slow."),

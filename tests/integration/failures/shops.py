@@ -1,8 +1,9 @@
-"""The builds of a shop, for HTTP and for gRPC. `browse` always works, and `pay` has the fault of a bad build."""
+"""The builds of a shop, for HTTP and for gRPC. Most faults are in the method `pay`. A good answer is the name of the build."""
 
 import contextlib
 import enum
 import http.server
+import mimetypes
 import os
 import socket
 import threading
@@ -21,19 +22,28 @@ PAUSE_S = 0.2
 
 
 class WebFault(enum.Enum):
-    """Forms of the table's faults that the proxy cannot see."""
+    """Faults that the manual's table does not list."""
 
     ERROR_AFTER_HEADERS = enum.auto()
     HANG_AFTER_HEADERS = enum.auto()
     MISSING_POST = enum.auto()
+    MISSING_API = enum.auto()  # each path below /api gets 404
+    HANG_REPORT = enum.auto()
+    HANG_ALL = enum.auto()
+
+
+def content_type_of(path):
+    if path == "/page":
+        return "text/html"
+    return mimetypes.guess_type(path)[0] or "text/plain"
 
 
 class HttpShop(http.server.ThreadingHTTPServer):
-    request_queue_size = 200
+    request_queue_size = 1000
 
-    def __init__(self, port, fault):
+    def __init__(self, port, build, fault):
         super().__init__(("127.0.0.1", port), HttpHandler)
-        self.fault = fault
+        self.build, self.fault = build, fault
         self.has_user, self.is_closed = threading.Event(), threading.Event()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -60,12 +70,26 @@ class HttpHandler(http.server.BaseHTTPRequestHandler):
         if body == b"slow":
             self.server.is_closed.wait(SEARCH_S)
 
-        if self.path == "/pay":
+        # The query says how long a poll or a report takes.
+        path, _, seconds = self.path.partition("?")
+        self.server.is_closed.wait(float(seconds or 0))
+
+        fault = self.server.fault
+        if fault == WebFault.HANG_ALL or (fault == WebFault.HANG_REPORT and path == "/report"):
+            self.server.is_closed.wait()
+        elif path == "/pay":
             self.pay()
+        elif self.is_missing(path):
+            self.answer(404)
         else:
             self.answer(503 if body == b"busy" else 200)
 
     do_POST = do_GET
+
+    def is_missing(self, path):
+        if path.startswith("/assets/"):
+            return self.server.build not in path
+        return path.startswith("/api/") and self.server.fault == WebFault.MISSING_API
 
     def pay(self):
         match self.server.fault:
@@ -86,12 +110,12 @@ class HttpHandler(http.server.BaseHTTPRequestHandler):
             case _:
                 self.answer(200)
 
-    def answer(self, status, length=2):
+    def answer(self, status, length=None):
         self.send_response(status)
-        self.send_header("content-type", "text/html" if self.path == "/page" else "text/plain")
-        self.send_header("content-length", length)
+        self.send_header("content-type", content_type_of(self.path))
+        self.send_header("content-length", length or len(self.server.build))
         self.end_headers()
-        self.wfile.write(b"ok")
+        self.wfile.write(self.server.build.encode())
 
     def log_message(self, *words):
         pass
@@ -118,8 +142,8 @@ def wait_for_caller(context, timeout_s=None):
 
 
 class GrpcShop:
-    def __init__(self, port, fault):
-        self.fault = fault
+    def __init__(self, port, build, fault):
+        self.build, self.fault = build, fault
         self.has_user = threading.Event()
 
         unary = grpc.unary_unary_rpc_method_handler
@@ -137,14 +161,14 @@ class GrpcShop:
 
     def browse(self, request, context):
         self.has_user.set()
-        return b"ok"
+        return self.build.encode()
 
     def search(self, request, context):
         if request == b"slow":
             wait_for_caller(context, SEARCH_S)
         elif request == b"busy":
             context.abort(grpc.StatusCode.UNAVAILABLE, "try again")
-        return b"ok"
+        return self.build.encode()
 
     def read_payment(self, message):
         """For grpcio, None means that the message cannot be read."""
@@ -168,4 +192,4 @@ class GrpcShop:
             case WebFault.HANG_AFTER_HEADERS:
                 context.send_initial_metadata([("shop", "open")])
                 wait_for_caller(context)
-        return b"ok"
+        return self.build.encode()

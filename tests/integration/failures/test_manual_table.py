@@ -1,23 +1,14 @@
 #!/usr/bin/python3
 """The manual shows the table that the rows assert. With --write, this writes the table into the manual."""
 
-import importlib
 import re
 import sys
-from pathlib import Path
 
 from imports import harness
-from table import CASES, Row
+from table import CASES, all_rows
 
 PAGE = harness.ROOT / "docs/reference/failures.md"
 SECTION = re.compile(r"(?<=^## The table\n\n).*?(?=^## )", re.MULTILINE | re.DOTALL)
-
-
-def all_rows():
-    for file in sorted(Path(__file__).parent.glob("row_*.py")):
-        for value in vars(importlib.import_module(file.stem)).values():
-            if isinstance(value, type) and issubclass(value, Row) and value.caller:
-                yield value
 
 
 def line_of(words):

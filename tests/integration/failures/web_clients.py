@@ -2,6 +2,7 @@
 
 `call` returns whether a whole good answer came within `wait_s`. If the time is over, the client gives up as its protocol does.
 With `breaks_off`, the client sends the body as the start of a longer one, and never sends the rest.
+An HTTP client keeps the body of its last answer in `last_body`.
 """
 
 import http.client
@@ -19,9 +20,15 @@ import h2.exceptions
 from imports import harness
 
 
+def destination_of(name):
+    if name == "page":
+        return "document"
+    return "script" if name.endswith(".js") else "empty"
+
+
 def browser_headers(user, name, body, breaks_off):
     headers = {"cookie": f"visitor={user}", "user-agent": "Mozilla/5.0", "sec-fetch-site": "same-origin",
-               "sec-fetch-dest": "document" if name == "page" else "empty"}
+               "sec-fetch-dest": destination_of(name)}
     if body:
         headers["content-length"] = str(2 * len(body) if breaks_off else len(body))
     return headers
@@ -38,7 +45,7 @@ class Http1Client:
             self.connection.request("POST" if body else "GET", f"/{name}", body, headers)
             self.connection.sock.settimeout(wait_s)
             answer = self.connection.getresponse()
-            answer.read()
+            self.last_body = answer.read()
             return answer.status == 200
         except (OSError, http.client.HTTPException):
             self.close()
@@ -112,7 +119,7 @@ class Http2Client:
                 body = body[room:]
 
     def read_answer(self, stream):
-        status = None
+        status, self.last_body = None, b""
         while True:
             for event in self.exchange():
                 if getattr(event, "stream_id", None) != stream:
@@ -120,6 +127,8 @@ class Http2Client:
                 match event:
                     case h2.events.ResponseReceived():
                         status = dict(event.headers)[b":status"]
+                    case h2.events.DataReceived():
+                        self.last_body += event.data
                     case h2.events.StreamEnded():
                         return status == b"200"
                     case h2.events.StreamReset():
@@ -146,9 +155,18 @@ class GrpcClient:
         except grpc.RpcError:
             return False
 
+    def cancel(self, name, wait_s, body):
+        """Cancels a call long before its deadline. Returns whether the call had ended."""
+        call = self.begin(name, body)
+        time.sleep(wait_s)
+        return not call.cancel()
+
+    def begin(self, name, body):
+        return self.channel.unary_unary(f"/Shop/{name}").future(body, harness.PATIENCE_S, self.metadata)
+
     def hedge(self, name, wait_s, first_body, second_body):
         """Makes a second call while the first is open, and then cancels the first. Returns whether the first had ended."""
-        first = self.channel.unary_unary(f"/Shop/{name}").future(first_body, harness.PATIENCE_S, self.metadata)
+        first = self.begin(name, first_body)
         time.sleep(wait_s)
         self.call(name, body=second_body)
         return not first.cancel()
