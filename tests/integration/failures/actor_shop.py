@@ -70,6 +70,8 @@ class ActorScene(Scene):
         for plan in self.all_callers:
             if plan.is_cut_off:
                 yield Evidence(Result.LOST_BY_NETWORK, "browse cut-off", silo="new")
+            if plan.loses_every:
+                yield Evidence(Result.LOST_BY_NETWORK, at_least=SEEN_MIN)
             if plan.has_stuck_cart:
                 yield Evidence(Result.FAILED, "browse stuck", at_least=SEEN_MIN)
             if plan.vault_share and not plan.calls_max:

@@ -15,6 +15,9 @@ ATTEMPTS_MAX = 20
 ATTEMPT_PAUSE_S = 0.05
 CANCEL_AFTER_S = 0.1
 
+# A thread makes up for a delay of up to this time, so that a busy machine hardly lowers its rate.
+CATCH_UP_S = 0.2
+
 Silo = namedtuple("Silo", "id port incarnation")
 
 
@@ -28,6 +31,7 @@ class Callers:
     rate: float = 20  # calls a second of all threads together, if each answer comes at once
     wait_s: float = 0.3  # for an answer
     is_cut_off: bool = False  # the network loses all their calls, but they reach the tracker
+    loses_every: int | None = None  # the network loses exactly one in so many calls of each thread
 
     requests: dict = field(default_factory=dict)  # the share of each request or Habit; the rest is "browse all"
     carts: int = 1000  # each thread calls these actors in turn
@@ -74,14 +78,19 @@ def type_of(actor):
 class CallerThread:
     def __init__(self, row, plan, picker, chance):
         self.row, self.plan, self.picker, self.chance = row, plan, picker, chance
+        self.attempts = 0
 
     def run(self):
         if not self.row.wait_for(self.plan.begin):
             return
 
+        due = time.monotonic()
         for cart in itertools.islice(itertools.cycle(self.list_carts()), self.plan.calls_max):
             self.act(cart)
-            if not self.row.pause(self.plan.pause_s) or (self.plan.end and self.row.has_come(self.plan.end)):
+
+            now = time.monotonic()
+            due = max(due, now - CATCH_UP_S) + self.plan.pause_s
+            if not self.row.pause(due - now) or (self.plan.end and self.row.has_come(self.plan.end)):
                 return
 
     def list_carts(self):
@@ -137,8 +146,14 @@ class CallerThread:
 
         self.row.calls.append(Call(request, Result.FAILED, actor=actor))
 
+    def is_lost_by_network(self):
+        if self.plan.loses_every:
+            return self.attempts % self.plan.loses_every == 0
+        return self.plan.is_cut_off or self.chance.random() < self.row.scene.noise
+
     def attempt(self, silo, actor, request, on_error):
-        if self.plan.is_cut_off or self.chance.random() < self.row.scene.noise:
+        self.attempts += 1
+        if self.is_lost_by_network():
             time.sleep(self.plan.wait_s)
             self.picker.note_silence(silo)
             return Result.LOST_BY_NETWORK

@@ -5,6 +5,7 @@ actor_shop.py adds silos and callers with libqvt. proxied_shop.py adds the proxy
 
 import random
 import subprocess
+import sys
 import threading
 import time
 from collections import Counter
@@ -21,6 +22,9 @@ DEFAULT_STEP_COUNT = 4
 DEFAULT_STEP_S = 120
 POLL_S = 0.5
 THREADS_MAX = 1000
+
+# A thread that waits for Python's global lock wakes up this often. With the default of 5 ms, hundreds of them fill all cores.
+SWITCH_INTERVAL_S = 0.5
 
 
 @dataclass(frozen=True)
@@ -127,6 +131,7 @@ class SceneRow(Row):
         self.ctl("policy", "set", "shop", *steps, *self.policy_flags)
         self.open_shop()
 
+        sys.setswitchinterval(SWITCH_INTERVAL_S)
         with ThreadPoolExecutor(THREADS_MAX) as self.pool:
             try:
                 self.start_callers()

@@ -38,6 +38,7 @@ class Http1Client:
     def __init__(self, port, user):
         self.user = user
         self.connection = http.client.HTTPConnection("127.0.0.1", port)
+        self.last_body = b""
 
     def call(self, name, wait_s=harness.PATIENCE_S, body=None, breaks_off=False):
         headers = browser_headers(self.user, name, body, breaks_off)
@@ -62,7 +63,7 @@ class Http2Client:
         self.port, self.user = port, user
         self.tls = ssl.create_default_context(cafile=authority)
         self.tls.set_alpn_protocols(["h2"])
-        self.socket = None
+        self.socket, self.last_body = None, b""
 
     def connect(self):
         self.socket = self.tls.wrap_socket(socket.create_connection(("127.0.0.1", self.port)), server_hostname="127.0.0.1")

@@ -46,7 +46,8 @@ class User:
     def load(self, name="page"):
         """An error page also replaces the page that the user sees."""
         self.call(name)
-        self.build = self.client.last_body.decode()
+        if self.client.last_body in (b"old", b"new"):
+            self.build = self.client.last_body.decode()
 
 
 class Visit:
@@ -138,11 +139,11 @@ class Polling(Visit):
 
     def run(self, user):
         # The first poll is partly over, so that the traffic is steady from the start.
-        user.think(at_most_s=3)
+        user.think(at_most_s=10)
         self.stay_on_page(user, first_hold_s=self.hold_s - self.draw_stay_s(user) % self.hold_s)
 
         while user.row.pause(0):
-            user.load(user.chance.choice(["page", "cart", "news", "help", "pay"]))
+            user.load("pay" if user.chance.random() < 1 / 10 else "page")
             self.stay_on_page(user, first_hold_s=self.hold_s)
 
     def draw_stay_s(self, user):
