@@ -7,6 +7,7 @@ Today's programs are in $QVT_BIN_DIR, or else in build/release/bin. Orleans is n
 
 import argparse
 import os
+import random
 import re
 import subprocess
 import sys
@@ -85,6 +86,9 @@ def choose_scenes(pattern, with_default_steps):
 
 def play_all(tests, releases, at_once, resumes):
     """All releases play a cell at about the same time, so they meet the same load."""
+    # The proxy's cells compute most, so they must not all run together.
+    tests = random.Random(harness.seed()).sample(list(tests), len(tests))
+
     with ThreadPoolExecutor(at_once) as pool:
         plays = [pool.submit(release.play, test) for test in tests for release in releases
                  if not (resumes and release.log_of(test).exists())]
@@ -101,7 +105,7 @@ def parse_arguments():
     parser.add_argument("--release", action="append", metavar="COMMIT",
                         help="an earlier release; may be repeated (default: the last release)")
     parser.add_argument("--default-steps", action="store_true", help="play only the good builds, and with the default steps")
-    parser.add_argument("--at-once", type=int, default=32, help="how many cells run side by side")
+    parser.add_argument("--at-once", type=int, default=24, help="how many cells run side by side")
     parser.add_argument("--logs", type=Path, default=harness.ROOT / "build/log/failures", help="the folder for the cells' logs")
     parser.add_argument("--resume", action="store_true", help="read the logs that the folder has, and play only the other cells")
     return parser.parse_args()

@@ -134,7 +134,7 @@ HANGING_TYPES = {
 # ---- no release. In both scenes, one call in 1,000 gets no answer.
 
 HEALTHY_SERVICES = {
-    "healthy_noise": ActorScene(Healthy(), callers=Callers(rate=85, loses_every=1000, carts=997), silos=4, limit_s=180),
+    "healthy_noise": ActorScene(Healthy(), callers=Callers(rate=160, loses_every=1000, carts=997), silos=4),
     "healthy_stuck": ActorScene(Healthy(), callers=Callers(rate=85, wait_s=1, has_stuck_cart=True), silos=4),
 }
 
