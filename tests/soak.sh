@@ -113,12 +113,12 @@ soak_proxy() {
 
 # Short steps can hide a fault, so the good builds also run with the default steps.
 soak_failures() {
-    local table=$root/tests/integration/failures
+    local compare=("$python" -B "$root/tests/integration/failures/compare.py")
     local -x QVT_BIN_DIR=$root/build/release/bin
-    require build-failures build release qvtd qvtctl failures_picker failures_silo
+    require build-failures build release qvtd qvtctl qvt_shared
 
-    check_aloud "failures-compared-$QVT_SEED" "$python" -B "$table/compare.py"
-    check "failures-default-steps-$QVT_SEED" "$python" -B "$table/prove.py" --at-once 16 '_with_default_steps$'
+    check_aloud "failures-$QVT_SEED" "${compare[@]}"
+    check_aloud "failures-default-steps-$QVT_SEED" "${compare[@]}" --default-steps
 }
 
 soak_floods() {
