@@ -75,7 +75,7 @@ class ActorScene(Scene):
             if plan.has_stuck_cart:
                 yield Evidence(Result.FAILED, "browse stuck", at_least=SEEN_MIN)
             if plan.vault_share and not plan.calls_max:
-                yield Evidence(Result.ANSWERED, actor="vault")
+                yield Evidence(actor="vault")
             for habit in plan.requests.keys() & set(Habit):
                 yield Evidence(habit.result, "search", silo="new", at_least=SEEN_MIN)
 

@@ -28,12 +28,12 @@ class Call:
 class Evidence:
     """Calls that show that a scene has happened. The texts are prefixes, so an empty one matches each call."""
 
-    result: Result
+    result: Result | None = None  # None: any
     request: str = ""
     silo: str = ""
     actor: str = ""
     at_least: int = 1
 
     def matches(self, call):
-        return (call.result == self.result and call.request.startswith(self.request)
+        return (self.result in (None, call.result) and call.request.startswith(self.request)
                 and call.silo.startswith(self.silo) and call.actor.startswith(self.actor))

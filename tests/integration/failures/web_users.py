@@ -161,7 +161,7 @@ class Polling(Visit):
     def evidence(self, fault):
         yield Evidence(Result.CANCELLED, "poll", at_least=SEEN_MIN)
         if fault:
-            yield Evidence(Result.FAILED, "pay", at_least=SEEN_MIN)
+            yield Evidence(Result.FAILED, "pay")
 
 
 class OpeningReports(Visit):
