@@ -112,13 +112,14 @@ soak_proxy() {
 }
 
 # Short steps can hide a fault, so the good builds also run with the default steps.
+# Half of those cells use the proxy, which computes more, so fewer of them run at once.
 soak_failures() {
     local compare=("$python" -B "$root/tests/integration/failures/compare.py")
     local -x QVT_BIN_DIR=$root/build/release/bin
     require build-failures build release qvtd qvtctl qvt_shared
 
     check_aloud "failures-$QVT_SEED" "${compare[@]}"
-    check_aloud "failures-default-steps-$QVT_SEED" "${compare[@]}" --default-steps
+    check_aloud "failures-default-steps-$QVT_SEED" "${compare[@]}" --default-steps --at-once 18
 }
 
 soak_floods() {
