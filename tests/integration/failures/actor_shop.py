@@ -85,7 +85,7 @@ class ActorScene(Scene):
                 return Evidence(Result.ANSWERED, silo="new" if self.cell.has_release else "old")
             case Fault.CLOSED_PORT:
                 return Evidence(Result.REPEATED, silo="new")
-            case SiloFault.HANG_ALL | SiloFault.CRASH:
+            case Fault.HANG | SiloFault.HANG_ALL | SiloFault.CRASH:
                 return Evidence(Result.FAILED, silo="new")
             case SiloFault.HANG_VAULT:
                 return Evidence(Result.FAILED, silo="new", actor="vault")

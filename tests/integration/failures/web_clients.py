@@ -19,6 +19,9 @@ import h2.exceptions
 
 from imports import harness
 
+# The proxy closes an idle connection after a while. A browser notices that, but Http2Client reads only during a call.
+IDLE_MAX_S = 45
+
 
 def destination_of(name):
     if name == "page":
@@ -64,6 +67,7 @@ class Http2Client:
         self.tls = ssl.create_default_context(cafile=authority)
         self.tls.set_alpn_protocols(["h2"])
         self.socket, self.last_body = None, b""
+        self.last_request_at = time.monotonic()
 
     def connect(self):
         self.socket = self.tls.wrap_socket(socket.create_connection(("127.0.0.1", self.port)), server_hostname="127.0.0.1")
@@ -72,6 +76,10 @@ class Http2Client:
         self.session.initiate_connection()
 
     def send_request(self, name, body, breaks_off=False):
+        if time.monotonic() - self.last_request_at > IDLE_MAX_S:
+            self.close()
+        self.last_request_at = time.monotonic()
+
         if self.socket is None:
             self.connect()
         self.socket.settimeout(harness.PATIENCE_S)
