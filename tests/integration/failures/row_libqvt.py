@@ -5,8 +5,8 @@ from dataclasses import replace
 from actor_shop import ActorScene, ActorShop, SiloFault
 from libqvt_callers import Callers
 from scene import after_start, before_end
-from table import (Avoided, Counted, Fault, Healthy, Held, Limit, MayBeRejected, MayComplete, Passes, Rejected, RolledBack,
-                   Stopped)
+from table import (Avoided, Counted, Fault, Healthy, Held, Limit, MayBeRejected, MayComplete, MayWait, Passes, Rejected,
+                   RolledBack, Stopped)
 
 REPORTED = Counted("libqvt does not see your connections. The fault is **missed** unless the silo "
                    "[counts such a call as failed](../actors/life.md#which-calls-count-as-failed).")
@@ -67,13 +67,14 @@ CUT_OFF_CALLERS = {
 }
 
 ONE_VAULT_CALL = Callers(vault_share=1, calls_max=1)
+SILENT_VAULT = MayWait("The old build's calls promise over 200 calls of vaults for a long step, so the new build is silent.")
 
 RARE_TYPES = {
     "type_rare": ActorScene(Passes(), noise=0.02, more_callers=(Callers(vault_share=1, rate=1 / 45),)),
     "type_rare_1x1": ActorScene(Passes(), noise=0.02, callers=Callers(vault_share=0.01), silos=1, steps="50%:60s,100%:0s"),
     "type_few": ActorScene(Passes(), noise=0.02, callers=Callers(5, vault_share=0.05, vaults=1)),
     "type_unused": ActorScene(Passes(), noise=0.02, callers=Callers(requests={"browse savings": 0.1}),
-                              old_carts_call_vault=True, has_monitor=True),
+                              old_carts_call_vault=True, has_monitor=True, cell_of_default_steps=SILENT_VAULT),
     "type_lost": ActorScene(Passes(), noise=0.02, more_callers=(ONE_VAULT_CALL, replace(LAST_CALL_IS_LOST, vault_share=1)),
                             limit_s=220),
 }

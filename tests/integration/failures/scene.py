@@ -35,13 +35,15 @@ class Scene:
     steps: str | None = "50%:40s,100%:20s"  # None: the default steps
     warm_up_s: int = 12  # callers use the old build for this time, and then the scene begins
     limit_s: int = 120  # the scene ends after this time, even without a verdict
+    cell_of_default_steps: Cell | None = None  # None: `cell`
 
     def evidence(self):
         """Yields the Evidence that callers must record after the warm-up, with any release of qvt."""
         raise NotImplementedError
 
     def with_default_steps(self):
-        return replace(self, steps=None, limit_s=self.limit_s + DEFAULT_STEP_COUNT * DEFAULT_STEP_S)
+        return replace(self, cell=self.cell_of_default_steps or self.cell, steps=None,
+                       limit_s=self.limit_s + DEFAULT_STEP_COUNT * DEFAULT_STEP_S)
 
 
 @dataclass(frozen=True)

@@ -220,6 +220,16 @@ class MayBeRejected(Cell):
         test.assertNotEqual("RUNNING", outcome.state, outcome)
 
 
+class MayWait(Cell):
+    """A known limit: the good build may wait for an operator. The note says why. The guard must not stop it."""
+
+    ranking = FOR_GOOD_BUILD
+    is_limit = True
+
+    def check(self, test, outcome):
+        test.assertNotIn(outcome.state, STOPPED_STATES, outcome)
+
+
 class CannotOccur(Cell):
     """The case has no test. The note says why."""
 
