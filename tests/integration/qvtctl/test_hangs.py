@@ -58,9 +58,13 @@ class Hangs(EndpointsCase):
 
         self.find_users()
         until(lambda: set(self.places(self.users["new"]).values()) == {"new"} and self.votes("GET /", "target"))
+
+        # The proxy may have reported the last hangs of the first rollout after the second one began.
+        self.beat()
+        earlier_hangs = self.compared("target")[1]
         self.leave(self.users["new"], "/orders/2")
         self.assertEqual(set(), self.failing_endpoints())
-        self.assertEqual(0, self.compared("target")[1])
+        self.assertEqual(earlier_hangs, self.compared("target")[1])
 
     def test_a_finding_says_that_callers_gave_up_even_if_they_have_no_ids(self):
         self.start()
