@@ -63,6 +63,7 @@ static struct link *link_to(const qvt_found_silo *silo)
 
     FILE *answers = connect_to(silo);
     if (answers == NULL) {
+        qvt_client_note_silence(client, silo->incarnation);
         return NULL;
     }
 
@@ -125,6 +126,7 @@ static bool flush_outbox(struct outbox *outbox)
     if (outbox->acknowledged < outbox->written) {
         struct link *link = link_to_home(outbox->actor_id);
         if (link != NULL && !exchange_lines(link, outbox)) {
+            qvt_client_note_silence(client, link->incarnation); /* the status can then name a silo that hangs */
             close_link(link);
         }
     }

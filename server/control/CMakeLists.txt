@@ -21,6 +21,7 @@ qvt_library(qvt_control
         drains/type_silos.c
         drains/versions.c
         guard/calls.c
+        guard/failing_silos.c
         guard/fallback.c
         guard/proxies.c
         guard/proxy_presence.c
@@ -28,6 +29,7 @@ qvt_library(qvt_control
         guard/reports.c
         guard/series.c
         guard/silences.c
+        guard/silo_calls.c
         guard/starting.c
         guard/traffic.c
         guard/votes.c

@@ -137,6 +137,7 @@ static void forget_old_history(struct controller *controller, const struct chang
     }
     if (is_deleted || (is_another && !replica_has_lost_history(replica, controller->store_id))) {
         traffic_forget(&controller->calls.traffic);
+        silo_calls_clear(&controller->calls.silos);
         proxy_presence_clear(&controller->proxies.presence);
     }
 

@@ -164,6 +164,7 @@ static const struct bind_row silo_rows[] = {
     {SILO_INFO_FIELD_STARTED_AT, SKIPPED},
     {SILO_INFO_FIELD_CLAIM, SKIPPED},
     {SILO_INFO_FIELD_KEEPS_CLAIM, SKIPPED},
+    {SILO_INFO_FIELD_RECENT_CALLS, SKIPPED},
 };
 const struct bind_table silo_fields = {TABLE(qvt_silo_info, silo_rows)};
 

@@ -100,6 +100,28 @@ static void add_health(struct table *table, const Quark__Version__V1__Health *he
     }
 }
 
+static void add_recent_calls(struct table *table, const Quark__Version__V1__RecentCalls *recent)
+{
+    if (recent == NULL) {
+        return;
+    }
+
+    const uint64_t calls = recent->ok + recent->failed;
+    table_add(table, "calls");
+    if (recent->failed == 0) {
+        table_add_format(table, "%" PRIu64 " in the last minute, 0 failed", calls);
+    } else {
+        table_add_styled(table, STYLE_WARNING, "%" PRIu64 " in the last minute, %" PRIu64 " failed (%.1f%%)", calls,
+                         recent->failed, 100 * (double)recent->failed / (double)calls);
+    }
+
+    if (recent->silences > 0) {
+        table_add(table, "no answer");
+        table_add_styled(table, STYLE_WARNING, "%" PRIu64 " %s of callers in the last minute", recent->silences,
+                         recent->silences == 1 ? "report" : "reports");
+    }
+}
+
 static void add_type(struct table *table, const char *actor_type, const Quark__Version__V1__AssemblyVersionInfo *info)
 {
     char room[12];
@@ -154,6 +176,7 @@ enum exit_code silo_show(const silo_info *silo)
     }
 
     add_health(&table, silo->health);
+    add_recent_calls(&table, silo->recent_calls);
     table_add_pair(&table, "etag", silo->etag);
     return table_show(&table);
 }
@@ -173,7 +196,7 @@ static enum exit_code show_one_silo(const void *message)
 const struct command command_silo_get = {
     .words = "silo get",
     .argument = "SILO-ID",
-    .summary = "Show one silo with its lease and versions",
+    .summary = "Show one silo with its lease, versions and recent calls",
     .details = "",
     .rpc = {RPC(GET_SILO, get_silo), NULL, show_one_silo},
     .argument_field = "silo_id",

@@ -79,6 +79,22 @@ API_HANDLER(handle_unregister_silo, UnregisterSilo)
 
 /* ---- reads ---- */
 
+static void encode_recent_calls(struct read *read, const struct mirror_silo *silo)
+{
+    const struct silo_calls *calls = &controller_calls(read->cluster->controller)->silos;
+    const struct silo_summary summary = silo_calls_summary(calls, silo);
+    if (!silo_summary_has_calls(&summary)) {
+        return;
+    }
+
+    struct encoder *encoder = &read->encoder;
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, RECENT_CALLS_FIELD_OK, summary.ok);
+    encode_uint(encoder, RECENT_CALLS_FIELD_FAILED, summary.failed);
+    encode_uint(encoder, RECENT_CALLS_FIELD_SILENCES, summary.silences);
+    encode_end(encoder, SILO_INFO_FIELD_RECENT_CALLS, offset);
+}
+
 /* The record and what changes with heartbeats make one SiloInfo, because concatenated encodings merge. */
 static void encode_silo(struct read *read, const struct mirror_silo *silo)
 {
@@ -86,6 +102,7 @@ static void encode_silo(struct read *read, const struct mirror_silo *silo)
     size_t offset = encode_begin(encoder);
     encode_record_status(encoder, replica_append_heartbeat_fields(read->cluster->replica, silo, encoder->out));
     encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, mirror_shares_address(silo));
+    encode_recent_calls(read, silo);
     encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
 }
 

@@ -1,4 +1,7 @@
-/* Finds current builds and versions that fail most of their calls. */
+/* Finds what makes calls fail outside a rollout: a current build that fails most calls, one that no caller reaches, and
+ * single silos that serve no call. */
+#include <inttypes.h>
+
 #include "base/utf8.h"
 #include "server/api/problems/problems.h"
 #include "server/mirror/rollouts/type_state.h"
@@ -19,6 +22,13 @@ static const struct traffic *traffic_of(const struct problems *problems)
 {
     return &controller_calls(problems->cluster->controller)->traffic;
 }
+
+static const struct failing_silos *failing_silos_of(const struct problems *problems)
+{
+    return &controller_calls(problems->cluster->controller)->failing;
+}
+
+/* ---- builds and versions ---- */
 
 static void add_calls(struct recent_calls *sum, const struct traffic *traffic, const struct traffic_entry *entry)
 {
@@ -50,6 +60,55 @@ static void judge_calls(struct problems *problems, struct owner owner, qvt_slice
     }
 }
 
+/* Whether the build has reported a good call since then. INT64_MIN: ever, as far as the tracker remembers. */
+static bool has_served_since(const struct traffic *traffic, qvt_slice service, const struct build *build,
+                             int64_t since_us)
+{
+    qvt_slice versions = ((const struct mirror_silo *)build->sample)->versions, actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        const struct traffic_key key = traffic_key_of_build(actor_type, service, service_build_name(build));
+        if (traffic_sum(traffic_find(traffic, key), (struct traffic_period){since_us, traffic_now_us(traffic)}).ok >
+            0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* If a build has worked before, one caller that does not reach it has most likely lost its own network. */
+static void find_unreached_build(struct problems *problems, qvt_slice service, const struct build *current)
+{
+    const struct traffic *traffic = traffic_of(problems);
+    const struct unreached_build unreached = failing_silos_find_unreached(
+        failing_silos_of(problems), mirror_service(problems->mirror, service), mirror_silo_build_key(current->sample));
+    if (unreached.callers == 0) {
+        return;
+    }
+
+    const bool is_certain = unreached.callers > 1;
+    int64_t since_us = INT64_MIN;
+    if (is_certain) {
+        since_us = traffic_now_us(traffic) - FAILING_UNSERVED_US;
+    }
+    if (has_served_since(traffic, service, current, since_us)) {
+        return;
+    }
+
+    const struct mirror_silo *silo = unreached.silo;
+    const struct problem problem = {.kind = PROBLEM_KIND_CURRENT_BUILD_UNREACHED,
+                                    .severity = is_certain ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                    .subject = service,
+                                    .details = {"silo get", .arguments = {silo->id}}};
+    problems_add(problems, &problem,
+                 "%s no answer from any silo of the current build %s of \"%s\", such as the one at %s port %" PRIu32
+                 ". %s: check that callers can connect to that address. If it is wrong, restart the silos with the "
+                 "right one, or release a fix",
+                 is_certain ? "callers get" : "one caller gets", UTF8_SHORT(service_build_name(current)),
+                 UTF8_SHORT(service), UTF8_SHORT(silo->address), silo->port,
+                 is_certain ? "The silos have registered a wrong address, or hang, or the network blocks them"
+                            : "Either the silos have registered a wrong address, or that caller's network is broken");
+}
+
 void problems_of_service_calls(struct problems *problems, qvt_slice service, const struct build *current)
 {
     if (current == NULL || current->sample == NULL || current->silos.running == 0) {
@@ -65,6 +124,7 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
     }
 
     judge_calls(problems, owner_service(service), build, &sum);
+    find_unreached_build(problems, service, current);
 }
 
 /* If a type has no current version, each version that runs counts as current. */
@@ -88,4 +148,48 @@ void problems_of_version_calls(struct problems *problems)
             judge_calls(problems, owner_type(actor_type), version, &sum);
         }
     }
+}
+
+/* ---- single silos ---- */
+
+/* Sets the command if it is safe, and returns the advice in words. A cordon would leave homed actors and pinned users
+ * on the silo, so the command is a drain. */
+static const char *advise_on_failing_silo(struct problems *problems, struct problem *problem,
+                                          const struct mirror_silo *silo, const struct failing_silo *failing)
+{
+    if (silo->peer_port != 0 && failing->streak.silences > 0) {
+        return "Then stop its process, because a silo that hangs cannot hand its homes over";
+    }
+    if (!remedies_may_drain(problems, silo)) {
+        return "Then repair or replace it. Drain it only if other silos of its build can take its load";
+    }
+
+    problem->command = (struct advice){"silo drain", .arguments = {silo->id}, .flag = "--end-pins"};
+    return "A drain sends its callers to the other silos";
+}
+
+bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo)
+{
+    const struct failing_silo *failing = failing_silos_find(failing_silos_of(problems), silo);
+    if (failing == NULL) {
+        return false;
+    }
+
+    struct problem problem = {.kind = PROBLEM_KIND_SILO_FAILS,
+                              .severity = SEVERITY_CRITICAL,
+                              .subject = silo->id,
+                              .silos = {1, {silo->id}},
+                              .details = {"silo get", .arguments = {silo->id}}};
+    const char *advice = "";
+    if (problems_will_list(problems, &problem)) {
+        advice = advise_on_failing_silo(problems, &problem, silo, failing);
+    }
+
+    problems_add(problems, &problem,
+                 "silo \"%.*s\" has had no good call for %" PRId64 " s, while other silos of its build work (failed "
+                 "calls: %" PRIu64 ", reports of no answer: %" PRIu64 "): read its log, and check its machine and its "
+                 "network. %s",
+                 (int)silo->id.len, (const char *)silo->id.data, failing->unserved_us / 1000000, failing->streak.failed,
+                 failing->streak.silences, advice);
+    return true;
 }

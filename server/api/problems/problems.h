@@ -93,6 +93,9 @@ bool remedies_has_overlap(const struct problems *problems, const struct mirror_s
 /* Whether the silo may get calls again: its build is proven, and no other problem wants it gone. */
 bool remedies_may_offer(struct problems *problems, const struct mirror_silo *silo);
 
+/* The same for a silo that drains. If somebody has drained it with --end-pins, it may be faulty. */
+bool remedies_may_cancel_drain(struct problems *problems, const struct mirror_silo *silo);
+
 /* Whether the stop check lets these silos go, together with all that this function has allowed before. */
 bool remedies_may_remove(struct problems *problems, const struct problem_silos *silos);
 
@@ -101,6 +104,9 @@ bool remedies_may_unregister(struct problems *problems, const struct mirror_silo
 
 /* Whether the unhealthy silo may be cordoned. At least half of the silos like it must be healthy, to take its load. */
 bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *silo);
+
+/* Whether the failing silo may be drained. At least half of the silos like it must be left, to take its load. */
+bool remedies_may_drain(struct problems *problems, const struct mirror_silo *silo);
 
 /* ---- builds.c ---- */
 
@@ -119,11 +125,14 @@ void problems_of_format(struct problems *problems);
 
 /* ---- calls.c ---- */
 
-/* Finds out whether the service's current build fails most calls. current: NULL is fine. */
+/* Finds out whether the service's current build fails most calls, or no caller reaches it. current: NULL is fine. */
 void problems_of_service_calls(struct problems *problems, qvt_slice service, const struct build *current);
 
-/* The same for the current versions of all silos without a service. */
+/* Finds the current versions that fail most calls, for all silos without a service. */
 void problems_of_version_calls(struct problems *problems);
+
+/* Finds out whether the silo serves no call while its peers work, and returns that. */
+bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo);
 
 /* ---- overlaps.c, rollouts.c, types.c and silos.c ---- */
 

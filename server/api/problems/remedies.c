@@ -5,6 +5,7 @@
 #include "server/api/find/demand.h"
 #include "server/api/problems/problems.h"
 #include "server/control/drains/stop_check.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/record/silo_view.h"
@@ -103,6 +104,11 @@ bool remedies_may_offer(struct problems *problems, const struct mirror_silo *sil
            has_proven_build(problems->mirror, silo);
 }
 
+bool remedies_may_cancel_drain(struct problems *problems, const struct mirror_silo *silo)
+{
+    return mirror_drain(problems->mirror, silo->id).pins != DRAIN_PINS_ENDED && remedies_may_offer(problems, silo);
+}
+
 /* ---- commands that take calls from a silo ---- */
 
 /* An earlier turn may have let a silo go that the mirror has forgotten since. Returns how many are left. */
@@ -184,4 +190,26 @@ bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *s
     const struct build_silos alike = mirror_alike_silos(silo);
     return 2 * alike.healthy >= alike.running && !silo->suspect && !is_unwanted(problems, silo) &&
            !may_overflow(problems->mirror, silo);
+}
+
+/* How many silos like this one the earlier problems have allowed to go. */
+static uint32_t count_removed_peers(const struct problems *problems, const struct mirror_silo *silo)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i < problems->remedies.removed_count; i++) {
+        const struct mirror_silo *removed = mirror_silo_with(problems->mirror, problems->remedies.removed[i]);
+        count += removed != NULL && mirror_alike_set(removed) == mirror_alike_set(silo);
+    }
+    return count;
+}
+
+bool remedies_may_drain(struct problems *problems, const struct mirror_silo *silo)
+{
+    const struct build_silos alike = mirror_alike_silos(silo);
+    const bool counts_as_healthy = !silo->unhealthy && silo->scheduling == SCHEDULING_SCHEDULABLE;
+    const uint32_t leaving = count_removed_peers(problems, silo) + counts_as_healthy;
+    const uint32_t left = alike.healthy - min_u32(leaving, alike.healthy);
+
+    return 2 * left >= alike.running && remedies_may_relieve(problems, silo) &&
+           remedies_may_remove(problems, &(struct problem_silos){1, {silo->id}});
 }

@@ -69,7 +69,7 @@ static const struct silo_problem STUCK = {
     "drain cancel",
     "the drain of silo",
     "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay",
-    remedies_may_offer};
+    remedies_may_cancel_drain};
 static const struct silo_problem DRAINED = {
     PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo", "is drained and empty: you may stop its process", NULL};
 static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS,
@@ -141,6 +141,11 @@ static void examine_living_silo(struct problems *problems, const struct mirror_s
         problem_silos_add(silent, silo);
     } else if (silo->suspect) {
         add_for_silo(problems, &SUSPECT, silo);
+    }
+
+    /* A failing silo gets no other advice, such as an uncordon. */
+    if (problems_of_silo_calls(problems, silo)) {
+        return;
     }
 
     if (silo->scheduling == SCHEDULING_DRAINING) {

@@ -84,9 +84,14 @@ int64_t mirror_version_died_us(const struct mirror *mirror, qvt_slice actor_type
     return died_us;
 }
 
+const struct version_set *mirror_alike_set(const struct mirror_silo *silo)
+{
+    return silo_entry(silo)->set;
+}
+
 struct build_silos mirror_alike_silos(const struct mirror_silo *silo)
 {
-    const struct version_set *set = silo_entry(silo)->set;
+    const struct version_set *set = mirror_alike_set(silo);
     if (set == NULL) {
         return (struct build_silos){.running = 0};
     }

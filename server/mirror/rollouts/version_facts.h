@@ -55,6 +55,9 @@ typedef void (*silo_visitor)(void *data, const struct mirror_silo *silo);
 
 struct version_set;
 
+/* The set that mirror_alike_silos counts. NULL: the silo has no actor types. */
+const struct version_set *mirror_alike_set(const struct mirror_silo *silo);
+
 void version_set_visit_silos(const struct version_set *set, silo_visitor visit, void *data);
 void mirror_visit_type_silos(const struct mirror *mirror, qvt_slice actor_type, silo_visitor visit, void *data);
 

@@ -16,7 +16,8 @@ qvtctl_tests(FILES
 qvtctl_tests(soak FILES advice_obstacles)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py")
-qvt_script_test(integration_qvtctl_advice COMMAND ${run} --except Slow LABELS integration)
+qvt_script_test(integration_qvtctl_advice COMMAND ${run} --except FailingCalls Slow LABELS integration)
+qvt_script_test(integration_qvtctl_advice_calls COMMAND ${run} FailingCalls LABELS integration slow)
 qvt_script_test(integration_qvtctl_advice_slow COMMAND ${run} Slow LABELS integration soak TIMEOUT 1200)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_harms.py")
@@ -32,6 +33,7 @@ qvt_script_test(integration_qvtctl_needed_builds_waits COMMAND ${run} ${waits} L
 
 qvt_test_cost(integration_qvtctl_advice 200)
 qvt_test_cost(integration_qvtctl_release 170)
+qvt_test_cost(integration_qvtctl_advice_calls 80)
 qvt_test_cost(integration_qvtctl 70)
 qvt_test_cost(integration_qvtctl_run 70)
 qvt_test_cost(integration_qvtctl_upgrades 70)

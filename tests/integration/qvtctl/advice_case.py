@@ -91,6 +91,23 @@ class AdviceCase(ProblemsCase):
         self.addCleanup(stop)
         return stop
 
+    def keep_reporting_silence(self, *silo_ids):
+        """Plays a caller that gets no answer from the silos, and returns a function that ends it."""
+        def requests():
+            yield pb.WatchRequest(cluster=self.cluster, silo_ids=silo_ids)
+            while not ends.wait(0.5):
+                yield pb.WatchRequest(silent=incarnations)
+
+        def stop():
+            ends.set()
+            watch.cancel()
+
+        incarnations = [int(self.ok("GET", f"silos/{silo_id}")["silo"]["incarnation"]) for silo_id in silo_ids]
+        ends = threading.Event()
+        watch = self.server.stub().Watch(requests())
+        self.addCleanup(stop)
+        return stop
+
     def do(self, words):
         return self.paste(f"qvtctl {words} --cluster {self.cluster}")
 

@@ -97,6 +97,10 @@ class Silos(AdviceCase):
         self.ok("POST", "silos/a/drain", {"timeout": "0.001s"})
         self.follow_to_end("DRAIN_STUCK")
 
+    def test_a_stuck_drain_that_ends_pins_is_not_taken_back(self):
+        self.ok("POST", "silos/a/drain", {"timeout": "0.001s", "pins": "DRAIN_PINS_ENDED"})
+        self.assertNotIn("command", self.problem("DRAIN_STUCK", "warning"))
+
     def test_a_wait_for_a_drain_that_times_out(self):
         self.follow(self.output_of("silo drain a --wait --drain-time 1ms"), "drain cancel")
         self.assertEqual([], self.kinds())
@@ -475,6 +479,75 @@ class Formats(AdviceCase):
 
     def test_a_setting_that_needs_a_newer_format(self):
         self.upgrade(self.output_of("policy set --keep-current"))
+
+
+class FailingCalls(AdviceCase):
+    """The rules need 30 s, so each test plays several services side by side. Each has an actor type of its own name."""
+
+    def service(self, name, count, **fields):
+        silo_ids = [f"{name}-{number}" for number in range(1, count + 1)]
+        for silo_id in silo_ids:
+            self.build("v1", silo_id, service=name, types=[name], instanceId=new_process(), **fields)
+        return silo_ids
+
+    def keep_calling(self, actor_type, *silo_ids, **counts):
+        self.keep_alive(*silo_ids, calls=[{"actor_type": actor_type, "version": "1.0.0", **counts}])
+
+    def by_subject(self, kind):
+        return {problem["subject"]: problem for problem in self.problems(kind)}
+
+    def test_silo_fails(self):
+        # A bad version without a service has one type in common with a good one.
+        self.silo("old", types=["Shared"])
+        self.silo("canary-1", types=["Shared", "Added"])
+        self.silo("canary-2", types=["Shared", "Added"])
+        self.keep_calling("Shared", "old", ok=5)
+        self.keep_calling("Shared", "canary-1", "canary-2", failed=1)
+
+        self.service("homed", 3, info={"homed": "HOMED_STOP"}, peerPort=2, peerCertificate="pem")
+        self.keep_alive("homed-1")
+        self.keep_reporting_silence("homed-1")
+        self.keep_calling("homed", "homed-2", "homed-3", ok=5)
+
+        self.service("orders", 3)
+        self.keep_calling("orders", "orders-1", "orders-2", failed=1)
+        self.keep_calling("orders", "orders-3", ok=5)
+
+        time.sleep(30)
+        harness.until(lambda: {"homed-1", "orders-1", "orders-2"} <= set(self.by_subject("SILO_FAILS")))
+        self.call(actor_type="orders")
+        self.follow_status("SILO_FAILS")
+        self.assertNotIn("orders-1", self.caller.next_picks())
+
+        left = self.by_subject("SILO_FAILS")
+        self.assertEqual({"homed-1", "orders-2"}, set(left))
+        self.assertNotIn("command", left["orders-2"])  # one silo would have the load of three
+        self.assertIn("stop its process", left["homed-1"]["text"])
+        self.assertRegex(self.do("silo get homed-1"), r"no answer +\d+ reports")
+
+    def test_current_build_unreached(self):
+        def severities():
+            return {name: problem["severity"] for name, problem in self.by_subject("CURRENT_BUILD_UNREACHED").items()}
+
+        silos = {name: self.service(name, 2) for name in ("first", "worked", "half", "serving")}
+        self.heartbeat("worked-1", calls=[{"actorType": "worked", "version": "1.0.0", "ok": 1}])
+        self.keep_alive(*silos["first"], *silos["worked"], *silos["half"], "serving-1")
+        self.keep_calling("serving", "serving-2", ok=1)
+
+        silent = (*silos["first"], *silos["worked"], "half-1", *silos["serving"])
+        self.keep_reporting_silence(*silent)
+        stop_second_caller = self.keep_reporting_silence(*silent)
+
+        time.sleep(30)
+        harness.until(lambda: {"first", "worked"} <= set(severities()))
+        self.assertEqual({"first": "SEVERITY_CRITICAL", "worked": "SEVERITY_CRITICAL"}, severities())
+
+        stop_second_caller()
+        harness.until(lambda: severities() == {"first": "SEVERITY_WARNING"})
+        self.assertRegex(self.problem("CURRENT_BUILD_UNREACHED", "warning")["text"], "wrong address.*caller's network")
+
+        self.heartbeat("first-2", calls=[{"actorType": "first", "version": "1.0.0", "ok": 1}])
+        self.assertEqual({}, severities())
 
 
 class Slow(AdviceCase):

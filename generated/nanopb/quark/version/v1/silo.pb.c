@@ -18,6 +18,9 @@ PB_BIND(quark_version_v1_Health, quark_version_v1_Health, AUTO)
 PB_BIND(quark_version_v1_Activity, quark_version_v1_Activity, AUTO)
 
 
+PB_BIND(quark_version_v1_RecentCalls, quark_version_v1_RecentCalls, AUTO)
+
+
 PB_BIND(quark_version_v1_Predecessor, quark_version_v1_Predecessor, AUTO)
 
 

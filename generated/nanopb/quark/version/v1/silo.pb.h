@@ -100,6 +100,15 @@ typedef struct _quark_version_v1_Activity {
     uint32_t streams;
 } quark_version_v1_Activity;
 
+/* The calls of one silo in the last minute, for all its actor types. */
+typedef struct _quark_version_v1_RecentCalls {
+    /* The calls that the silo or its proxies have reported. */
+    uint64_t ok;
+    uint64_t failed;
+    /* How often callers have reported that the silo did not answer. One report may stand for several calls. */
+    uint64_t silences;
+} quark_version_v1_RecentCalls;
+
 /* An earlier incarnation of a silo with homed types. A later one superseded it while its lease could still hold. */
 typedef struct _quark_version_v1_Predecessor {
     pb_callback_t instance_id;
@@ -229,6 +238,9 @@ typedef struct _quark_version_v1_SiloInfo {
     /* Output only: the registration had a `claim`, which may be empty. After each decision about the service, HeartbeatStream then
  sends an extra message that has only the new `claim`. */
     bool keeps_claim;
+    /* Output only: the calls of the last minute, if there were any. Only GetSilo and ListSilos have this field. */
+    bool has_recent_calls;
+    quark_version_v1_RecentCalls recent_calls;
 } quark_version_v1_SiloInfo;
 
 typedef struct _quark_version_v1_SiloInfo_LabelsEntry {
@@ -266,6 +278,7 @@ extern "C" {
 
 
 
+
 #define quark_version_v1_ClaimedBuild_standing_ENUMTYPE quark_version_v1_Claimed
 
 
@@ -281,20 +294,22 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
+#define quark_version_v1_RecentCalls_init_default {0, 0, 0}
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_default {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_default {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_BuildClaim_init_default, 0, false, quark_version_v1_RecentCalls_init_default}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
 #define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
+#define quark_version_v1_RecentCalls_init_zero   {0, 0, 0}
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_zero  {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_zero    {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, false, quark_version_v1_RecentCalls_init_zero}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -318,6 +333,9 @@ extern "C" {
 #define quark_version_v1_Activity_queue_depth_tag 3
 #define quark_version_v1_Activity_calls_in_flight_tag 4
 #define quark_version_v1_Activity_streams_tag    5
+#define quark_version_v1_RecentCalls_ok_tag      1
+#define quark_version_v1_RecentCalls_failed_tag  2
+#define quark_version_v1_RecentCalls_silences_tag 3
 #define quark_version_v1_Predecessor_instance_id_tag 1
 #define quark_version_v1_Predecessor_incarnation_tag 2
 #define quark_version_v1_Predecessor_ended_tag   3
@@ -369,6 +387,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_started_at_tag 37
 #define quark_version_v1_SiloInfo_claim_tag      38
 #define quark_version_v1_SiloInfo_keeps_claim_tag 39
+#define quark_version_v1_SiloInfo_recent_calls_tag 40
 #define quark_version_v1_SiloInfo_LabelsEntry_key_tag 1
 #define quark_version_v1_SiloInfo_LabelsEntry_value_tag 2
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_key_tag 1
@@ -410,6 +429,13 @@ X(a, STATIC,   SINGULAR, UINT32,   calls_in_flight,   4) \
 X(a, STATIC,   SINGULAR, UINT32,   streams,           5)
 #define quark_version_v1_Activity_CALLBACK NULL
 #define quark_version_v1_Activity_DEFAULT NULL
+
+#define quark_version_v1_RecentCalls_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT64,   ok,                1) \
+X(a, STATIC,   SINGULAR, UINT64,   failed,            2) \
+X(a, STATIC,   SINGULAR, UINT64,   silences,          3)
+#define quark_version_v1_RecentCalls_CALLBACK NULL
+#define quark_version_v1_RecentCalls_DEFAULT NULL
 
 #define quark_version_v1_Predecessor_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       1) \
@@ -477,7 +503,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  crashed_at,       35) \
 X(a, CALLBACK, SINGULAR, STRING,   service,          36) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  started_at,       37) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  claim,            38) \
-X(a, STATIC,   SINGULAR, BOOL,     keeps_claim,      39)
+X(a, STATIC,   SINGULAR, BOOL,     keeps_claim,      39) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  recent_calls,     40)
 #define quark_version_v1_SiloInfo_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloInfo_DEFAULT NULL
 #define quark_version_v1_SiloInfo_lease_ttl_MSGTYPE google_protobuf_Duration
@@ -492,6 +519,7 @@ X(a, STATIC,   SINGULAR, BOOL,     keeps_claim,      39)
 #define quark_version_v1_SiloInfo_crashed_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_started_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_claim_MSGTYPE quark_version_v1_BuildClaim
+#define quark_version_v1_SiloInfo_recent_calls_MSGTYPE quark_version_v1_RecentCalls
 
 #define quark_version_v1_SiloInfo_LabelsEntry_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   key,               1) \
@@ -510,6 +538,7 @@ extern const pb_msgdesc_t quark_version_v1_StateSchema_msg;
 extern const pb_msgdesc_t quark_version_v1_AssemblyVersionInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_Health_msg;
 extern const pb_msgdesc_t quark_version_v1_Activity_msg;
+extern const pb_msgdesc_t quark_version_v1_RecentCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_Predecessor_msg;
 extern const pb_msgdesc_t quark_version_v1_ClaimedBuild_msg;
 extern const pb_msgdesc_t quark_version_v1_BuildClaim_msg;
@@ -522,6 +551,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 #define quark_version_v1_AssemblyVersionInfo_fields &quark_version_v1_AssemblyVersionInfo_msg
 #define quark_version_v1_Health_fields &quark_version_v1_Health_msg
 #define quark_version_v1_Activity_fields &quark_version_v1_Activity_msg
+#define quark_version_v1_RecentCalls_fields &quark_version_v1_RecentCalls_msg
 #define quark_version_v1_Predecessor_fields &quark_version_v1_Predecessor_msg
 #define quark_version_v1_ClaimedBuild_fields &quark_version_v1_ClaimedBuild_msg
 #define quark_version_v1_BuildClaim_fields &quark_version_v1_BuildClaim_msg
@@ -539,6 +569,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 /* quark_version_v1_SiloInfo_ActorTypeVersionsEntry_size depends on runtime parameters */
 #define quark_version_v1_Activity_size           30
 #define quark_version_v1_Health_size             36
+#define quark_version_v1_RecentCalls_size        33
 #define quark_version_v1_StateSchema_size        18
 
 #ifdef __cplusplus

@@ -187,6 +187,51 @@ void   quark__version__v1__activity__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__activity__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__recent_calls__init
+                     (Quark__Version__V1__RecentCalls         *message)
+{
+  static const Quark__Version__V1__RecentCalls init_value = QUARK__VERSION__V1__RECENT_CALLS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__recent_calls__get_packed_size
+                     (const Quark__Version__V1__RecentCalls *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__recent_calls__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__recent_calls__pack
+                     (const Quark__Version__V1__RecentCalls *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__recent_calls__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__recent_calls__pack_to_buffer
+                     (const Quark__Version__V1__RecentCalls *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__recent_calls__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__RecentCalls *
+       quark__version__v1__recent_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__RecentCalls *)
+     protobuf_c_message_unpack (&quark__version__v1__recent_calls__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__recent_calls__free_unpacked
+                     (Quark__Version__V1__RecentCalls *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__recent_calls__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__predecessor__init
                      (Quark__Version__V1__Predecessor         *message)
 {
@@ -726,6 +771,70 @@ const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor =
   (ProtobufCMessageInit) quark__version__v1__activity__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__recent_calls__field_descriptors[3] =
+{
+  {
+    "ok",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RecentCalls, ok),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RecentCalls, failed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silences",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RecentCalls, silences),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__recent_calls__field_indices_by_name[] = {
+  1,   /* field[1] = failed */
+  0,   /* field[0] = ok */
+  2,   /* field[2] = silences */
+};
+static const ProtobufCIntRange quark__version__v1__recent_calls__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__recent_calls__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.RecentCalls",
+  "RecentCalls",
+  "Quark__Version__V1__RecentCalls",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__RecentCalls),
+  3,
+  quark__version__v1__recent_calls__field_descriptors,
+  quark__version__v1__recent_calls__field_indices_by_name,
+  1,  quark__version__v1__recent_calls__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__recent_calls__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__predecessor__field_descriptors[3] =
 {
   {
@@ -1059,7 +1168,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[39] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[40] =
 {
   {
     "silo_id",
@@ -1529,6 +1638,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "recent_calls",
+    40,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, recent_calls),
+    &quark__version__v1__recent_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   31,   /* field[31] = activity */
@@ -1555,6 +1676,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   24,   /* field[24] = peer_port */
   4,   /* field[4] = port */
   28,   /* field[28] = predecessors */
+  39,   /* field[39] = recent_calls */
   10,   /* field[10] = region_id */
   17,   /* field[17] = registered_at */
   6,   /* field[6] = scheduling */
@@ -1574,7 +1696,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 39 }
+  { 0, 40 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1584,7 +1706,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  39,
+  40,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   1,  quark__version__v1__silo_info__number_ranges,

@@ -22,6 +22,7 @@ typedef struct Quark__Version__V1__StateSchema Quark__Version__V1__StateSchema;
 typedef struct Quark__Version__V1__AssemblyVersionInfo Quark__Version__V1__AssemblyVersionInfo;
 typedef struct Quark__Version__V1__Health Quark__Version__V1__Health;
 typedef struct Quark__Version__V1__Activity Quark__Version__V1__Activity;
+typedef struct Quark__Version__V1__RecentCalls Quark__Version__V1__RecentCalls;
 typedef struct Quark__Version__V1__Predecessor Quark__Version__V1__Predecessor;
 typedef struct Quark__Version__V1__ClaimedBuild Quark__Version__V1__ClaimedBuild;
 typedef struct Quark__Version__V1__BuildClaim Quark__Version__V1__BuildClaim;
@@ -196,6 +197,27 @@ struct  Quark__Version__V1__Activity
 #define QUARK__VERSION__V1__ACTIVITY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__activity__descriptor) \
     , 0, 0, 0, 0, 0 }
+
+
+/*
+ * The calls of one silo in the last minute, for all its actor types.
+ */
+struct  Quark__Version__V1__RecentCalls
+{
+  ProtobufCMessage base;
+  /*
+   * The calls that the silo or its proxies have reported.
+   */
+  uint64_t ok;
+  uint64_t failed;
+  /*
+   * How often callers have reported that the silo did not answer. One report may stand for several calls.
+   */
+  uint64_t silences;
+};
+#define QUARK__VERSION__V1__RECENT_CALLS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__recent_calls__descriptor) \
+    , 0, 0, 0 }
 
 
 /*
@@ -456,6 +478,10 @@ struct  Quark__Version__V1__SiloInfo
    * sends an extra message that has only the new `claim`.
    */
   protobuf_c_boolean keeps_claim;
+  /*
+   * Output only: the calls of the last minute, if there were any. Only GetSilo and ListSilos have this field.
+   */
+  Quark__Version__V1__RecentCalls *recent_calls;
   Quark__Version__V1__SiloInfo__ShardGroupIdCase _shard_group_id_case;
   union {
     char *shard_group_id;
@@ -470,7 +496,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0,NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, NULL, 0, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0,NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, NULL, 0, NULL, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */
@@ -548,6 +574,25 @@ Quark__Version__V1__Activity *
                       const uint8_t       *data);
 void   quark__version__v1__activity__free_unpacked
                      (Quark__Version__V1__Activity *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__RecentCalls methods */
+void   quark__version__v1__recent_calls__init
+                     (Quark__Version__V1__RecentCalls         *message);
+size_t quark__version__v1__recent_calls__get_packed_size
+                     (const Quark__Version__V1__RecentCalls   *message);
+size_t quark__version__v1__recent_calls__pack
+                     (const Quark__Version__V1__RecentCalls   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__recent_calls__pack_to_buffer
+                     (const Quark__Version__V1__RecentCalls   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__RecentCalls *
+       quark__version__v1__recent_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__recent_calls__free_unpacked
+                     (Quark__Version__V1__RecentCalls *message,
                       ProtobufCAllocator *allocator);
 /* Quark__Version__V1__Predecessor methods */
 void   quark__version__v1__predecessor__init
@@ -645,6 +690,9 @@ typedef void (*Quark__Version__V1__Health_Closure)
 typedef void (*Quark__Version__V1__Activity_Closure)
                  (const Quark__Version__V1__Activity *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__RecentCalls_Closure)
+                 (const Quark__Version__V1__RecentCalls *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__Predecessor_Closure)
                  (const Quark__Version__V1__Predecessor *message,
                   void *closure_data);
@@ -676,6 +724,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__state_schema__descri
 extern const ProtobufCMessageDescriptor quark__version__v1__assembly_version_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__health__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__recent_calls__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__claimed_build__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor;

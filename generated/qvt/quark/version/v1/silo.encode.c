@@ -15,6 +15,7 @@ static inline qvt_status put_quark_version_v1_health(struct buf *out, const Quar
 static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message);
 static inline qvt_status put_quark_version_v1_build_claim(struct buf *out, const Quark__Version__V1__BuildClaim *message);
 static inline qvt_status put_quark_version_v1_claimed_build(struct buf *out, const Quark__Version__V1__ClaimedBuild *message);
+static inline qvt_status put_quark_version_v1_recent_calls(struct buf *out, const Quark__Version__V1__RecentCalls *message);
 
 #define RESERVE(out, size) ((size) <= (out)->cap - (out)->len ? QVT_OK : buf_reserve((out), (size)))
 #define TEXT(text) ((text) == NULL || *(text) == '\0' ? qvt_slice_make(NULL, 0) : qvt_slice_text(text))
@@ -258,6 +259,12 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         at = wire_write_uint(at, 39, message->keeps_claim != 0);
         out->len = (size_t)(at - out->data);
     }
+    if (message->recent_calls != NULL) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 40, &offset));
+        QVT_TRY(put_quark_version_v1_recent_calls(out, message->recent_calls));
+        QVT_TRY(wire_close(out, offset));
+    }
     return QVT_OK;
 }
 
@@ -418,6 +425,19 @@ static inline qvt_status put_quark_version_v1_claimed_build(struct buf *out, con
         at = wire_write_text(at, 4, text_4);
         at = wire_write_text(at, 5, text_5);
         at = wire_write_uint(at, 6, message->unnamed != 0);
+        out->len = (size_t)(at - out->data);
+    }
+    return QVT_OK;
+}
+
+static inline qvt_status put_quark_version_v1_recent_calls(struct buf *out, const Quark__Version__V1__RecentCalls *message)
+{
+    {
+        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_uint(at, 1, message->ok);
+        at = wire_write_uint(at, 2, message->failed);
+        at = wire_write_uint(at, 3, message->silences);
         out->len = (size_t)(at - out->data);
     }
     return QVT_OK;

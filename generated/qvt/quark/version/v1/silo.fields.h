@@ -72,6 +72,13 @@ enum {
     ACTIVITY_FIELD_STREAMS = 5,
 };
 
+/* quark.version.v1.RecentCalls */
+enum {
+    RECENT_CALLS_FIELD_OK = 1,
+    RECENT_CALLS_FIELD_FAILED = 2,
+    RECENT_CALLS_FIELD_SILENCES = 3,
+};
+
 /* quark.version.v1.Predecessor */
 enum {
     PREDECESSOR_FIELD_INSTANCE_ID = 1,
@@ -137,6 +144,7 @@ enum {
     SILO_INFO_FIELD_STARTED_AT = 37,
     SILO_INFO_FIELD_CLAIM = 38,
     SILO_INFO_FIELD_KEEPS_CLAIM = 39,
+    SILO_INFO_FIELD_RECENT_CALLS = 40,
 };
 
 #ifdef __cplusplus

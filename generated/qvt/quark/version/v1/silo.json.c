@@ -42,6 +42,14 @@ static const struct json_field quark_version_v1_activity_fields[] = {
 const struct json_message_type quark_version_v1_activity_json_type = {
     &quark__version__v1__activity__descriptor, quark_version_v1_activity_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_recent_calls_fields[] = {
+    {"ok", ",\"ok\":", NULL, NULL},
+    {"failed", ",\"failed\":", NULL, NULL},
+    {"silences", ",\"silences\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_recent_calls_json_type = {
+    &quark__version__v1__recent_calls__descriptor, quark_version_v1_recent_calls_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_predecessor_fields[] = {
     {"instanceId", ",\"instanceId\":", NULL, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
@@ -109,6 +117,7 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"startedAt", ",\"startedAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
     {"keepsClaim", ",\"keepsClaim\":", NULL, NULL},
+    {"recentCalls", ",\"recentCalls\":", &quark_version_v1_recent_calls_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_silo_info_json_type = {
     &quark__version__v1__silo_info__descriptor, quark_version_v1_silo_info_fields, false, NULL, NULL};
@@ -118,6 +127,7 @@ const struct json_message_type *const quark_version_v1_silo_json_types[] = {
     &quark_version_v1_assembly_version_info_json_type,
     &quark_version_v1_health_json_type,
     &quark_version_v1_activity_json_type,
+    &quark_version_v1_recent_calls_json_type,
     &quark_version_v1_predecessor_json_type,
     &quark_version_v1_claimed_build_json_type,
     &quark_version_v1_build_claim_json_type,

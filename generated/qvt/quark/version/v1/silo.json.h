@@ -15,6 +15,7 @@ extern const struct json_message_type quark_version_v1_state_schema_json_type;
 extern const struct json_message_type quark_version_v1_assembly_version_info_json_type;
 extern const struct json_message_type quark_version_v1_health_json_type;
 extern const struct json_message_type quark_version_v1_activity_json_type;
+extern const struct json_message_type quark_version_v1_recent_calls_json_type;
 extern const struct json_message_type quark_version_v1_predecessor_json_type;
 extern const struct json_message_type quark_version_v1_claimed_build_json_type;
 extern const struct json_message_type quark_version_v1_build_claim_json_type;

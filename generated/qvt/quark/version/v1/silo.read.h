@@ -70,6 +70,8 @@ struct silo_info_fields {
     qvt_slice claim;
     bool has_claim;
     bool keeps_claim;
+    qvt_slice recent_calls;
+    bool has_recent_calls;
 };
 
 static inline bool silo_info_read(struct silo_info_fields *out, qvt_slice bytes)
@@ -283,6 +285,12 @@ static inline bool silo_info_read(struct silo_info_fields *out, qvt_slice bytes)
         case SILO_INFO_FIELD_KEEPS_CLAIM:
             if (field.type == WIRE_VARINT) {
                 out->keeps_claim = (bool)field.value;
+            }
+            break;
+        case SILO_INFO_FIELD_RECENT_CALLS:
+            if (field.type == WIRE_BYTES) {
+                out->recent_calls = field.bytes;
+                out->has_recent_calls = true;
             }
             break;
         default: break;
@@ -609,6 +617,40 @@ static inline bool claimed_build_read(struct claimed_build_fields *out, qvt_slic
         case CLAIMED_BUILD_FIELD_UNNAMED:
             if (field.type == WIRE_VARINT) {
                 out->unnamed = (bool)field.value;
+            }
+            break;
+        default: break;
+        }
+    }
+    return bytes.len == 0;
+}
+
+struct recent_calls_fields {
+    uint64_t ok;
+    uint64_t failed;
+    uint64_t silences;
+};
+
+static inline bool recent_calls_read(struct recent_calls_fields *out, qvt_slice bytes)
+{
+    struct wire_field field;
+    memset(out, 0, sizeof *out);
+
+    while (bytes.len > 0 && wire_next(&bytes, &field)) {
+        switch (field.number) {
+        case RECENT_CALLS_FIELD_OK:
+            if (field.type == WIRE_VARINT) {
+                out->ok = (uint64_t)field.value;
+            }
+            break;
+        case RECENT_CALLS_FIELD_FAILED:
+            if (field.type == WIRE_VARINT) {
+                out->failed = (uint64_t)field.value;
+            }
+            break;
+        case RECENT_CALLS_FIELD_SILENCES:
+            if (field.type == WIRE_VARINT) {
+                out->silences = (uint64_t)field.value;
             }
             break;
         default: break;
