@@ -276,8 +276,6 @@ void silo_calls_count_silence(struct silo_calls *calls, const struct mirror_silo
 
     if (kind != STILL_SILENT) {
         add_saturating(&current_bucket(entry, now_us)->silences, 1);
-    }
-    if (kind == NEWLY_SILENT) {
         const struct silo_streak news = {.silences = 1, .first_us = now_us, .last_us = now_us};
         join_streaks(&entry->streak, &news);
     }

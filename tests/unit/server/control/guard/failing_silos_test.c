@@ -191,7 +191,7 @@ static void silo_is_not_named_while_callers_avoid_it_after_a_shared_outage(void)
 static void silences_at_another_tracker_count_until_they_expire(void)
 {
     set_up();
-    report_silence(0, NEWLY_SILENT);
+    report_silence(0, BRIEFLY_SILENT);
     EXPECT_EQUAL(run_s(45, &IDLE, &GOOD), 0);
 
     report_silence(0, NEWLY_SILENT);
