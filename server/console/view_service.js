@@ -1,4 +1,4 @@
-// The page of a service: its problems, its builds with their standing and shares, its silos, and its releases.
+// The page of a service: its problems, its builds and silos with their recent calls, and its releases.
 import { rejectBuild, skipSteps, withdrawSkip } from './build_actions.js';
 import { services } from './builds.js';
 import { isOpen, lastRolloutOfService, rollouts } from './cluster.js';
@@ -7,6 +7,7 @@ import { h } from './dom.js';
 import { age, count, time, worded } from './format.js';
 import { badge, card, chip, command, heading, note, row, table } from './parts.js';
 import { isAboutActors, problems, problemsCard } from './problems.js';
+import { callsOf, hasCalls, showCalls, worstFirst } from './recent_calls.js';
 import { tryBuild } from './rollout_actions.js';
 import { parameter, to } from './route.js';
 import { shareMeter } from './shares.js';
@@ -31,20 +32,29 @@ const buildActions = (service, { name, standing, silos }, hasOpenRollout) => [
 function buildsCard(service, hasOpenRollout) {
   const { name, builds, record } = service;
   const hasSkip = problems().some(({ kind, subject }) => kind === 'PROBLEM_KIND_SKIP_ORDERED' && subject === name);
+  const isCalled = hasCalls(callsOf(service.silos));
   const rows = builds.map(build => [
     row(chip(build.colour, build.name), build.standing && badge(build.standing)), ...record ? [shareMeter(build.basisPoints)] : [],
     h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
+    ...isCalled ? [build.silos.length > 0 && showCalls(callsOf(build.silos))] : [],
     row(loadText(build.silos), build.silos.length > 0 && h('span.muted', { title: time(runsSince(build)) }, `up ${age(runsSince(build))}`),
       record && buttons(buildActions(service, build, hasOpenRollout)))]);
   return card('Builds', h('div.shares', {}, table('Builds',
-    ['Build', ...record ? [worded(lastRolloutOfService(name), 'Share of the actors')] : [], 'Alive', 'Activity'], rows,
-    'No silo runs.', FEW)), record && buttons([hasSkip ? withdrawSkip(service) : skipSteps(service)]));
+    ['Build', ...record ? [worded(lastRolloutOfService(name), 'Share of the actors')] : [], 'Alive', ...isCalled ? ['Last minute'] : [], 'Activity'],
+    rows, 'No silo runs.', FEW)), record && buttons([hasSkip ? withdrawSkip(service) : skipSteps(service)]));
+}
+
+/** @param {Service} service @param {Build} build */
+function silosOfBuild(service, { name, colour, silos, query }) {
+  const isCalled = hasCalls(callsOf(silos));
+  return h(`div.side.${colour}`, {},
+    row(chip(colour, name), note(`${count(silos.length, 'silo')} alive`, isCalled && ', with the calls of the last minute')),
+    tiles(worstFirst(silos), new Map(), { service: service.name, q: query }, silo => isCalled && showCalls(callsOf([silo]))));
 }
 
 /** @param {Service} service */
 const silosCard = service => runningBuilds(service).length > 0 && card('Silos', h('div.columns.sides', {},
-  runningBuilds(service).slice(0, FEW).map(({ name, colour, silos, query }) => h(`div.side.${colour}`, {},
-    row(chip(colour, name), note(`${count(silos.length, 'silo')} alive`)), tiles(silos, new Map(), { service: service.name, q: query })))));
+  runningBuilds(service).slice(0, FEW).map(build => silosOfBuild(service, build))));
 
 export function serviceView() {
   const service = services().find(one => one.name === parameter('name'));

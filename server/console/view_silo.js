@@ -8,6 +8,7 @@ import { h } from './dom.js';
 import { ago, count, duration, endpoint, fingerprint, time, words } from './format.js';
 import { badge, card, chip, command, facts, heading, note, row, serviceLink, siloBadges, siloLink, table, typeLink, versionChip } from './parts.js';
 import { problems, problemsCard } from './problems.js';
+import { showCalls, sumCalls } from './recent_calls.js';
 import { parameter, to } from './route.js';
 import { stopCheck } from './stop.js';
 
@@ -25,7 +26,7 @@ function endOf({ registeredAt, deadSince, crashedAt, suspect }) {
 /** @param {Silo} silo */
 function details(silo) {
   /** @type {Silo} */
-  const { lastHeartbeat, health, activity, sharesAddressWith } = askFor('silos', silo.siloId).value?.silo ?? silo;
+  const { lastHeartbeat, health, activity, recentCalls, sharesAddressWith } = askFor('silos', silo.siloId).value?.silo ?? silo;
   const drain = drainOf(silo);
   const service = serviceOf(silo)?.name ?? silo.service;
   const build = service ? buildsBySilo().get(silo) : undefined;
@@ -38,6 +39,7 @@ function details(silo) {
     End: endOf(silo), 'Last crash': time(silo.crashedAt),
     Lease: duration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
     Activity: activity && `${count(activity.actors, 'actor')}, ${count(activity.callsInFlight, 'call')} running`,
+    'Last minute': recentCalls && showCalls(sumCalls([recentCalls])),
     Labels: Object.entries(silo.labels).map(label => label.join('=')).join(', '),
     History: h('a', { href: to('audit', { silo: silo.siloId }) }, 'Audit log of this silo'),
   });

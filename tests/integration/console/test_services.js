@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { buildKeyOf } from '../../../server/console/build_key.js';
 import { act, card, follow, inspect, inspectOnPhone, PHONE, press, scenes, see, seeNo } from './browser.js';
-import { until } from './tracker.js';
+import { calls, until } from './tracker.js';
 
 const [OLD, NEW] = ['a1b2c3d', 'e4f5a6b'];
 const row = (scope, name) => scope.getByRole('row', { name });
@@ -24,6 +24,34 @@ async function releaseUntil(tracker, oldSilos) {
 }
 
 scenes({
+  async 'the page of a service shows which silo fails half of its calls'({ start, open }) {
+    const tracker = await start();
+    await setSteps(tracker, [{ basisPoints: 2500, time: '3600s' }, { basisPoints: 10000, time: '3600s' }]);
+    for (let n = 0; n < 4; n++) await deploy(tracker, OLD, n);
+    await deploy(tracker, NEW, 0);
+    tracker.run('qvtctl rollout rollback orders --why "wrong prices"');
+    await tracker.call('DELETE', `silos/${podName(NEW, 0)}`);
+    const page = await open(tracker, '#service?name=orders');
+    await see(card(page, 'Silos'), '4 silos alive');
+
+    for (const [n, failed] of [0, 3, 600, 0].entries()) {
+      await tracker.heartbeat(podName(OLD, n), { calls: [calls('CartActor', '2.4.0', 1200 - failed, failed)] });
+    }
+    await row(card(page, 'Builds'), '4,800 calls 603 failed (12.6%)').waitFor();
+    const worst = page.locator('.silo-tile').first();
+    await see(worst, podName(OLD, 2));
+    assert.deepEqual(await page.locator('.silo-tile .badge.bad').allTextContents(), ['600 failed (50%)']);
+
+    await follow(worst, podName(OLD, 2));
+    await see(card(page, 'Details'), '600 failed (50%)');
+    assert.match(tracker.run(`qvtctl silo get ${podName(OLD, 2)}`), /^calls +1200 in the last minute, 600 failed \(50\.0%\)$/m);
+
+    await page.goBack();
+    await see(worst, '600 failed');
+    await inspect(page, 'failing-silo');
+    await inspectOnPhone(page, 'failing-silo');
+  },
+
   async 'after a rollback in the last step, the console says how many actors are left and what to do'({ start, open }) {
     const tracker = await start();
     await releaseUntil(tracker, 1);
