@@ -56,6 +56,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found an empty store, so rollbacks, cordons and drains may be lost"
           description: The tracker logs "decisions may be lost" with the cluster. Check which versions get calls, and restore a snapshot.
+      # Ends with a restore, or after a day.
+      - alert: QvtStoreLost
+        expr: max by (cluster, severity) (qvt_problems{kind="STORE_LOST"}) > 0
+        annotations:
+          summary: "the store has lost the policies and decisions of {{ $labels.cluster }}"
+          description: Restore the last backup with qvtctl snapshot restore FILE --cluster {{ $labels.cluster }}.
+      - alert: QvtCertificateEndsSoon
+        expr: min by (instance) (qvt_tls_certificate_expires_seconds) - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} ends within 7 days"
+          description: After its end, no silo, caller or qvtctl can connect. Renew it.
       - alert: QvtStale
         expr: max by (instance, cluster) (qvt_cluster_age_seconds) > 5
         labels: {severity: critical}
@@ -135,6 +147,20 @@ groups:
         annotations:
           summary: "{{ $value }} current builds in {{ $labels.cluster }} fail most of their calls"
           description: qvtctl status --cluster {{ $labels.cluster }} names them.
+      # It has the severity of the problem, which is a warning if only one caller reports it.
+      - alert: QvtCurrentBuildUnreached
+        expr: max by (cluster, severity) (qvt_problems{kind="CURRENT_BUILD_UNREACHED"}) > 0
+        for: 1m
+        annotations:
+          summary: "callers get no answer from {{ $value }} current builds in {{ $labels.cluster }}"
+          description: qvtctl status --cluster {{ $labels.cluster }} names them, and the address that callers try.
+      - alert: QvtSiloFails
+        expr: max by (cluster) (qvt_problems{kind="SILO_FAILS"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} silos of {{ $labels.cluster }} serve no call, while other silos of their builds work"
+          description: qvtctl status --cluster {{ $labels.cluster }} names them, and says whether a drain is safe.
       - alert: QvtDrainTimedOut
         expr: max by (cluster) (qvt_problems{kind="DRAIN_STUCK"}) > 0
         labels: {severity: warning}
@@ -199,7 +225,7 @@ groups:
           max by (cluster, kind, severity) (qvt_problems{severity!="notice",
           kind!~"STORE_SILENT|EXPIRY_PAUSED|SILO_SUSPECT|DRAIN_STUCK|TYPE_LOST|CALLERS_UNSERVED|TOO_MANY_QUESTIONS",
           kind!~"ROLLOUT_(FROZEN|ROLLED_BACK|STALLED|NEEDS_APPROVAL|LACKS_SILOS)|UNPROVEN_BUILD_SERVES",
-          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_FAILS"}) > 0
+          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_(FAILS|UNREACHED)|SILO_FAILS|STORE_LOST"}) > 0
         for: 5m
         annotations:
           summary: "{{ $labels.cluster }} has {{ $value }} problems of the kind {{ $labels.kind }}"

@@ -452,6 +452,40 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="QvtCurrentBuildFails", alertstate="firing", cluster="default", severity="critical"}', value: 1}
 
+  - name: each incident between releases has one alert
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="default", kind="SILO_FAILS", severity="critical"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="default", kind="CURRENT_BUILD_UNREACHED", severity="warning"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="blue", kind="STORE_LOST", severity="critical"}
+        values: 1x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtSiloFails", alertstate="firing", cluster="default", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtCurrentBuildUnreached", alertstate="firing", cluster="default", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtStoreLost", alertstate="firing", cluster="blue", severity="critical"}', value: 1}
+
+  - name: one certificate ends in 6 days, and another in 8
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_tls_certificate_expires_seconds{instance="a"}
+        values: 518400x60
+      - series: qvt_tls_certificate_expires_seconds{instance="b"}
+        values: 691200x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtCertificateEndsSoon", alertstate="firing", instance="a", severity="warning"}', value: 1}
+
   - name: three replicas of a cluster apply the same changes, two each second
     interval: 10s
     input_series:
