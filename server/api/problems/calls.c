@@ -158,7 +158,7 @@ static const char *advise_on_failing_silo(struct problems *problems, struct prob
                                           const struct mirror_silo *silo, const struct failing_silo *failing)
 {
     if (silo->peer_port != 0 && failing->streak.silences > 0) {
-        return "Then stop its process, because a silo that hangs cannot hand its homes over";
+        return "Then stop its process with SIGKILL, because a silo that hangs cannot hand its homes over";
     }
     if (!remedies_may_drain(problems, silo)) {
         return "Then repair or replace it. Drain it only if other silos of its build can take its load";
