@@ -27,6 +27,7 @@ qvt_library(qvt_store
         redis/encoding.c
         redis/errors.c
         redis/follow.c
+        redis/greeting.c
         redis/lease_views.c
         redis/leases.c
         redis/load.c

@@ -1,6 +1,6 @@
 /* One connection to Redis; conn.h has its states.
  *
- * The connection resolves the name, connects, logs in, and loads the script. With Sentinels, it first asks one of
+ * The connection resolves the name, connects, and greets Redis (greeting.c). With Sentinels, it first asks one of
  * them for the master. Then it sends commands without waiting, and hands each answer to the oldest request. An
  * answer that is an error goes through errors.c first.
  *
@@ -20,60 +20,7 @@
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/minmax.h"
-#include "base/secret_file.h"
-#include "base/secrets.h"
-#include "base/trim.h"
-#include "base/utf8.h"
-#include "rpc/net/lookup.h"
-#include "server/store/redis/stream.h"
-
-#define REDIS_SHA_LEN 40
-
-enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
-
-enum conn_state { CONN_DOWN, CONN_RESOLVING, CONN_CONNECTING, CONN_GREETING, CONN_UP };
-
-struct redis_conn {
-    struct redis_conn_options options;
-    char name[64];
-    enum conn_state state;
-    struct redis_stream *stream; /* NULL: none */
-    redisReader *reader;
-    bool reading;                 /* replies are being handed out; a closed stream ends its requests afterwards */
-    struct list requests;         /* redis_request.link, oldest first */
-    struct list waiters;          /* redis_waiter.link */
-    uv_timer_t timer;             /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
-    struct net_lookup *lookup;    /* resolves the target; NULL: no look-up is under way */
-    struct sockaddr_storage peer; /* the address of the stream */
-    uint32_t pause_ms;
-    uint32_t next;                 /* which of the URL's addresses to try */
-    uint32_t next_learned;         /* which of the learned nodes to try */
-    bool tries_learned;            /* this attempt begins at a learned node */
-    struct redis_address target;   /* where it connects to */
-    struct redis_address redirect; /* by MOVED, ASK or a Sentinel; port 0: none */
-    uint64_t awaits_until_ms;      /* until then `redirect` is to become the master, even if connecting fails */
-    uint64_t moving_until_ms;      /* until then it counts as moving */
-    bool is_replica;               /* the Redis that it greets is not the master yet */
-    bool asks_sentinel;            /* in this round, the target is a Sentinel */
-    uint64_t asking_until_ms;      /* ASKING goes before every command until then */
-    size_t address;                /* which of the target's resolved addresses to try */
-    size_t address_count;
-    bool skips_pause; /* the next attempt goes to an address that has not been tried */
-    char sha[REDIS_SHA_LEN + 1];
-    size_t open; /* how many handles are not closed yet, those of streams included */
-    bool closing;
-    /* The next login leaves out the blanks and quotes around the password. They may be part of the password, so they
-     * are left out only after Redis has refused it as written. */
-    bool trims_password;
-    const char *doubt;  /* what may be wrong with the last password (base/secret_file.h); NULL: nothing */
-    char warned[96];    /* the reason that was last logged; "": none since it was up */
-    uint64_t warned_ms; /* when that reason was logged */
-    char password_start[SECRETS_START_BYTES + 1]; /* of the login that has no answer yet; else "" */
-    char refusal[STORE_REFUSAL_MAX];              /* as redis_conn_refusal */
-    bool is_error_repeated; /* the reply that is being handed out is an error that was logged a short time ago */
-    void (*on_closed)(void *data);
-    void *on_closed_data;
-};
+#include "server/store/redis/conn_impl.h"
 
 #define WARN_EVERY_MS 5000u
 
@@ -85,10 +32,6 @@ struct redis_request {
     char command[REDIS_COMMAND_NAME_MAX];
     bool is_optional; /* it was sent with redis_conn_try */
 };
-
-static void conn_connect_soon(struct redis_conn *conn);
-static void conn_greet_again(struct redis_conn *conn);
-static void conn_on_timer(uv_timer_t *timer);
 
 /* ---- end ---- */
 
@@ -128,9 +71,7 @@ static void end_requests(struct redis_conn *conn)
     }
 }
 
-/* Closes the stream. Its requests are answered before this returns, or, when it is called from an answer, soon
- * after. */
-static void conn_drop_stream(struct redis_conn *conn)
+void conn_drop_stream(struct redis_conn *conn)
 {
     if (conn->stream != NULL) {
         redis_stream_close(conn->stream);
@@ -176,8 +117,7 @@ void redis_conn_wait(struct redis_conn *conn, struct redis_waiter *waiter)
     }
 }
 
-/* The greeting is over. */
-static void conn_come_up(struct redis_conn *conn)
+void conn_come_up(struct redis_conn *conn)
 {
     conn->state = CONN_UP;
     conn->warned[0] = '\0';
@@ -240,8 +180,7 @@ static void conn_go_down(struct redis_conn *conn, const char *why)
     }
 }
 
-/* Whether the connection still waits for a Redis that the Sentinels are making the master. */
-static bool conn_awaits_master(const struct redis_conn *conn)
+bool conn_awaits_master(const struct redis_conn *conn)
 {
     return conn->awaits_until_ms > uv_now(conn->options.loop);
 }
@@ -260,8 +199,7 @@ static void choose_next_node(struct redis_conn *conn)
     }
 }
 
-/* As conn_go_down, but it moves on to the next address. It forgets a redirection, unless conn_awaits_master. */
-static void conn_fail(struct redis_conn *conn, const char *why)
+void conn_fail(struct redis_conn *conn, const char *why)
 {
     /* If it was up, it first tries the same address again. */
     if (conn->state != CONN_UP) {
@@ -325,8 +263,7 @@ static void time_oldest_request(struct redis_conn *conn)
     }
 }
 
-/* The timer's callback in every state but DOWN. */
-static void conn_on_timer(uv_timer_t *timer)
+void conn_on_timer(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
     if (conn->state == CONN_UP) {
@@ -488,8 +425,7 @@ static qvt_status send_formatted(struct redis_conn *conn, uint32_t patience_ms, 
     return expect_reply(conn, start, status, patience_ms, on_reply, data);
 }
 
-/* As redis_conn_ask, but in any state. The callback's data is the connection. */
-static qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...)
+qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -550,182 +486,6 @@ qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *
     return expect_reply(conn, start, status, 0, on_reply, data);
 }
 
-/* ---- the greeting ---- */
-
-/* The commands that a new connection sends before it is up. All are sent at once, and the first wrong answer ends
- * the connection. */
-
-enum { ROLE_PAUSE_MS = 20 };
-
-/* Whether the answer is right so far; otherwise the connection has failed. */
-static bool is_greeting(struct redis_conn *conn, const redisReply *reply)
-{
-    if (conn->state != CONN_GREETING || conn->closing) {
-        return false;
-    }
-    if (reply == NULL || reply->type == REDIS_REPLY_ERROR) {
-        conn_fail(conn, reply == NULL ? "it was closed" : reply->str);
-        return false;
-    }
-    return true;
-}
-
-static void on_greeted(void *conn, const redisReply *reply)
-{
-    (void)is_greeting(conn, reply);
-}
-
-static void on_logged_in(void *data, const redisReply *reply)
-{
-    struct redis_conn *conn = data;
-    char why[256];
-    secrets_wipe(conn->password_start, sizeof conn->password_start);
-
-    if (conn->doubt == NULL || reply == NULL || reply->type != REDIS_REPLY_ERROR || conn->state != CONN_GREETING ||
-        conn->closing) {
-        on_greeted(conn, reply);
-        return;
-    }
-
-    utf8_format(why, sizeof why, "the first line of --redis-%spassword-file %s, and Redis says: %s",
-                conn->asks_sentinel ? "sentinel-" : "", conn->doubt, reply->str);
-    conn->trims_password = !conn->trims_password;
-    conn_fail(conn, why);
-}
-
-static void on_role(void *data, const redisReply *reply)
-{
-    struct redis_conn *conn = data;
-    if (!is_greeting(conn, reply)) {
-        return;
-    }
-
-    conn->is_replica = reply->type != REDIS_REPLY_ARRAY || reply->elements == 0 || reply->element[0]->str == NULL ||
-                       strcmp(reply->element[0]->str, "master") != 0;
-    if (conn->is_replica && !conn_awaits_master(conn)) {
-        conn_fail(conn, "it is not the master");
-    }
-}
-
-/* The answer to SCRIPT LOAD, or to PING. */
-static void on_last(void *data, const redisReply *reply)
-{
-    struct redis_conn *conn = data;
-    if (!is_greeting(conn, reply)) {
-        return;
-    }
-
-    if (reply->type == REDIS_REPLY_STRING && reply->len == REDIS_SHA_LEN) {
-        memcpy(conn->sha, reply->str, REDIS_SHA_LEN + 1);
-    }
-
-    if (conn->is_replica) {
-        (void)uv_timer_start(&conn->timer, conn_on_timer, ROLE_PAUSE_MS, 0);
-    } else {
-        conn_come_up(conn);
-    }
-}
-
-/* Asks a Redis that is to become the master whether it is. */
-static void conn_greet_again(struct redis_conn *conn)
-{
-    (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms, 0);
-    if (conn_greet_with(conn, on_role, "ROLE") != QVT_OK || conn_greet_with(conn, on_last, "PING") != QVT_OK) {
-        conn_fail(conn, "out of memory");
-    }
-}
-
-static void on_master(void *data, const redisReply *reply)
-{
-    struct redis_conn *conn = data;
-    if (!is_greeting(conn, reply)) {
-        return;
-    }
-
-    bool found = reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 && reply->element[0]->str != NULL &&
-                 reply->element[1]->str != NULL && reply->element[0]->len < REDIS_HOST_MAX;
-    if (!found) {
-        conn_fail(conn, "the Sentinel does not know the master");
-        return;
-    }
-
-    conn->redirect.port = (uint16_t)strtoul(reply->element[1]->str, NULL, 10);
-    memcpy(conn->redirect.host, reply->element[0]->str, reply->element[0]->len + 1);
-    conn->address = 0;
-
-    /* While calls wait for a new master, the connection asks for it often. */
-    if (redis_conn_is_moving(conn)) {
-        conn->pause_ms = PAUSE_FIRST_MS;
-    }
-
-    conn->state = CONN_DOWN;
-    conn_drop_stream(conn);
-    conn->skips_pause = true;
-    conn_connect_soon(conn);
-}
-
-static qvt_status send_login(struct redis_conn *conn, const char *user, const char *password)
-{
-    (void)snprintf(conn->password_start, sizeof conn->password_start, "%.*s", SECRETS_START_BYTES, password);
-    if (user[0] == '\0') {
-        return conn_greet_with(conn, on_logged_in, "AUTH %s", password);
-    }
-    return conn_greet_with(conn, on_logged_in, "AUTH %s %s", user, password);
-}
-
-/* A user may have no password. */
-static qvt_status log_in(struct redis_conn *conn, const char *user, const char *password, const char *file)
-{
-    char secret[SECRET_FILE_CAP];
-    conn->doubt = NULL;
-    if (file == NULL) {
-        if (user[0] == '\0' && password[0] == '\0') {
-            return QVT_OK;
-        }
-        return send_login(conn, user, password);
-    }
-
-    if (secret_file_read(secret, sizeof secret, file) != QVT_OK) {
-        return QVT_UNAUTHENTICATED;
-    }
-    conn->doubt = secret_file_doubt(secret);
-
-    const char *sent = secret;
-    if (conn->trims_password) {
-        sent = trim_value(secret);
-    }
-    qvt_status status = send_login(conn, user, sent);
-    secrets_wipe(secret, sizeof secret);
-    return status;
-}
-
-/* Logs in, asks what must be known, and comes up. UNAUTHENTICATED: the file with the password cannot be read;
- * NO_MEMORY. */
-static qvt_status conn_greet(struct redis_conn *conn)
-{
-    const struct redis_url *url = conn->options.url;
-    qvt_slice script = conn->options.script;
-    conn->is_replica = false;
-
-    if (conn->asks_sentinel) {
-        QVT_TRY(log_in(conn, url->sentinel_user, "", url->sentinel_password_file));
-        return conn_greet_with(conn, on_master, "SENTINEL get-master-addr-by-name %s", url->master);
-    }
-
-    QVT_TRY(log_in(conn, url->user, url->password, url->password_file));
-    if (url->database != 0) {
-        QVT_TRY(conn_greet_with(conn, on_greeted, "SELECT %u", url->database));
-    }
-    if (url->kind == REDIS_SENTINEL) {
-        QVT_TRY(conn_greet_with(conn, on_role, "ROLE"));
-    }
-
-    if (script.len == 0) {
-        return conn_greet_with(conn, on_last, "PING");
-    }
-    return conn_greet_with(conn, on_last, "SCRIPT LOAD %b", script.data, script.len);
-}
-
 /* ---- connecting ---- */
 
 /* A node never says that a slot has arrived. So after this time it is asked as usual, and if it sends us back to the
@@ -734,12 +494,7 @@ enum { ASKING_MS = 1000 };
 
 static void on_open(void *data)
 {
-    struct redis_conn *conn = data;
-    conn->state = CONN_GREETING;
-    qvt_status status = conn_greet(conn);
-    if (status != QVT_OK) {
-        conn_fail(conn, status == QVT_NO_MEMORY ? "out of memory" : "the file with its password cannot be read");
-    }
+    conn_greet(data);
 }
 
 static void on_lost(void *data, const char *why)
@@ -853,8 +608,7 @@ static void on_pause_over(uv_timer_t *timer)
     resolve(conn);
 }
 
-/* Connects from a timer, because the caller may still be handling a reply of the old stream. */
-static void conn_connect_soon(struct redis_conn *conn)
+void conn_connect_soon(struct redis_conn *conn)
 {
     if (conn->skips_pause) {
         conn->skips_pause = false;
