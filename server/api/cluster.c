@@ -266,6 +266,8 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
         .started_us = api->started_us,
         .callers = {watch_look_at_callers, cluster, api->options.cache_ttl_ms},
         .gate = {drain_check_stop, drain_ask_others, cluster},
+        .log = api->options.log,
+        .cluster = cluster->name,
     };
     status = controller_new(&cluster->controller, &controller);
     if (status != QVT_OK) {

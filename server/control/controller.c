@@ -33,6 +33,7 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
 
     controller->options = *options;
     demand_init(&controller->demand, options->replica, options->store, options->tracker);
+    demand_saver_use_log(&controller->demand.saver, options->log, options->cluster);
     callers_init(&controller->callers, options->replica, &controller->demand, options->started_us);
     calls_init(&controller->calls, options->replica, options->store, options->tracker);
 

@@ -22,6 +22,8 @@ struct controller_options {
     int64_t started_us;  /* when this tracker started; the store's wall clock */
     struct acks_source callers;
     struct drains_gate gate;
+    const struct log *log; /* may be NULL; outlives the controller, like `cluster` */
+    const char *cluster;   /* its name, for the log */
 };
 
 /* NO_MEMORY. */

@@ -509,14 +509,14 @@ struct save_request {
     void *data;
 };
 
-static void on_saved(void *data, qvt_status status)
+static void on_saved(void *data, qvt_status status, const char *why)
 {
     const struct save_request request = *(struct save_request *)data;
     free(data);
 
     replica_enter(request.replica);
     request.replica->asked--;
-    request.on_saved(request.data, status);
+    request.on_saved(request.data, status, why);
     replica_wake(request.replica); /* the next save may be due */
     replica_leave(request.replica);
 }
@@ -525,7 +525,7 @@ void replica_save(struct replica *replica, uint32_t number, qvt_slice part, stor
 {
     struct save_request *request = malloc(sizeof *request);
     if (request == NULL) {
-        callback(data, QVT_NO_MEMORY);
+        callback(data, QVT_NO_MEMORY, "");
         return;
     }
 

@@ -6,7 +6,8 @@
  * A shared store has one part, which any tracker may replace. So each tracker reads that part regularly, adds it to its
  * own finds, and saves again if the part lacks some. This also mends a loss of data.
  *
- * If the store fails, the tracker goes on counting, and tries again later. */
+ * If the store fails, the tracker goes on counting, and tries again later. It logs the first failure, and the next
+ * success. */
 #include "server/control/callers/demand_saver.h"
 
 #include "base/minmax.h"
@@ -52,6 +53,30 @@ void demand_saver_start_over(struct demand_saver *saver)
 {
     saver->next_part = 0;
     saver->has_news |= saver->has_written;
+}
+
+/* ---- the log ---- */
+
+void demand_saver_use_log(struct demand_saver *saver, const struct log *log, const char *cluster)
+{
+    saver->log = log;
+    saver->cluster = cluster;
+}
+
+static void log_outcome(struct demand_saver *saver, qvt_status status, const char *why)
+{
+    const bool is_failing = status != QVT_OK;
+    if (saver->log == NULL || saver->is_failing == is_failing) {
+        return;
+    }
+
+    saver->is_failing = is_failing;
+    if (is_failing) {
+        log_write(saver->log, LOG_WARN, "callers not saved", log_text("cluster", saver->cluster),
+                  log_text("code", qvt_status_name(status)), log_optional("why", qvt_slice_text(why)));
+    } else {
+        log_write(saver->log, LOG_INFO, "callers saved again", log_text("cluster", saver->cluster));
+    }
 }
 
 /* ---- reading ---- */
@@ -100,14 +125,21 @@ static void on_read(void *data, qvt_status status, const struct store_value *par
     } else {
         saver->read_us = INT64_MAX;
     }
+
+    if (!saver->has_read && saver->has_news) {
+        log_outcome(saver, status, "the callers that were saved before cannot be read");
+    } else if (saver->has_read && !saver->has_news) {
+        log_outcome(saver, QVT_OK, ""); /* another tracker may have saved them */
+    }
 }
 
 /* ---- writing ---- */
 
-static void on_written(void *data, qvt_status status)
+static void on_written(void *data, qvt_status status, const char *why)
 {
     struct demand *demand = data;
     demand->saver.is_waiting = false;
+    log_outcome(&demand->saver, status, why);
     if (status != QVT_OK) {
         demand_saver_start_over(&demand->saver);
         demand->saver.write_us = store_monotonic_us(demand->exchange.store) + RETRY_US;
@@ -135,7 +167,7 @@ static void write_part(struct demand *demand, enum demand_part_kind kind, int64_
     if (status == QVT_OK) {
         replica_save(demand->exchange.replica, saver->next_part++, buf_slice(&part), on_written, demand);
     } else {
-        on_written(demand, status);
+        on_written(demand, status, "");
     }
     buf_deinit(&part);
 }

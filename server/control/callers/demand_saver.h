@@ -7,24 +7,32 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/log.h"
+
 struct demand;
 struct demand_caller;
 
 /* Start from all zero. The times are those of store_monotonic_us. */
 struct demand_saver {
-    bool has_news;       /* the store lacks something */
-    bool has_read;       /* the last read of the saved parts has succeeded */
-    bool has_written;    /* this process has tried to save */
-    bool is_waiting;     /* the store has not answered yet */
-    uint32_t next_part;  /* 0: the next part has all callers, and replaces the saved ones */
-    size_t first_bytes;  /* the size of part 0 */
-    size_t later_bytes;  /* the size of the parts after it */
-    uint64_t known_hash; /* a hash of the parts that were last read or written */
-    int64_t read_us;     /* when to read next */
-    int64_t write_us;    /* nothing is written before then */
-    int64_t paced_us;    /* when the writes so far would have ended at the steady pace */
-    int64_t renew_us;    /* when to save again without news, so that a shared store keeps the part */
+    const struct log *log; /* may be NULL */
+    const char *cluster;   /* for the log */
+    bool is_failing;       /* the log says that the callers are not saved */
+    bool has_news;         /* the store lacks something */
+    bool has_read;         /* the last read of the saved parts has succeeded */
+    bool has_written;      /* this process has tried to save */
+    bool is_waiting;       /* the store has not answered yet */
+    uint32_t next_part;    /* 0: the next part has all callers, and replaces the saved ones */
+    size_t first_bytes;    /* the size of part 0 */
+    size_t later_bytes;    /* the size of the parts after it */
+    uint64_t known_hash;   /* a hash of the parts that were last read or written */
+    int64_t read_us;       /* when to read next */
+    int64_t write_us;      /* nothing is written before then */
+    int64_t paced_us;      /* when the writes so far would have ended at the steady pace */
+    int64_t renew_us;      /* when to save again without news, so that a shared store keeps the part */
 };
+
+/* Lets the saver log its failures. Both arguments are borrowed. */
+void demand_saver_use_log(struct demand_saver *saver, const struct log *log, const char *cluster);
 
 /* Call this when the caller has asked. It is saved soon, unless the store covers that find already. */
 void demand_saver_notice(struct demand *demand, const struct demand_caller *caller);

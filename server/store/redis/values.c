@@ -184,16 +184,33 @@ static void note_if_failed(struct redis_log *log, enum redis_result result, cons
 
 /* ---- publish ---- */
 
+struct publish_call {
+    struct redis_call call;
+    store_on_saved on_saved; /* may be NULL */
+    void *data;
+};
+
 /* The replica publishes again before the value expires, so a lost one needs no second try. */
 static void on_published(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
+    const struct publish_call *asked = LIST_ENTRY(call, struct publish_call, call);
     (void)reply;
     note_if_failed(call->log, result, why);
+    if (asked->on_saved == NULL) {
+        return;
+    }
+
+    if (result == REDIS_ANSWERED) {
+        asked->on_saved(asked->data, QVT_OK, "");
+    } else {
+        asked->on_saved(asked->data, QVT_UNAVAILABLE, why);
+    }
 }
 
-qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
+/* NO_MEMORY: on_saved is not called. */
+static qvt_status publish_value(struct redis_log *log, const char *replica, const char *key, qvt_slice value,
+                                uint32_t ttl_ms, store_on_saved on_saved, void *data)
 {
-    struct redis_log *log = redis_log_of(base);
     const uint64_t key_hash = hash_key(key);
     const uint64_t name_hash = hash_name(key_hash, replica);
     uint64_t digest = NO_DIGEST;
@@ -203,11 +220,14 @@ qvt_status redis_publish(struct store_log *base, const char *replica, const char
 
     const struct value_copy *copy = find_copy(log, name_hash);
     const bool is_same = copy != NULL && copy->digest == digest;
-    struct redis_call *call = value_call_new(sizeof *call, log, is_same ? "prolong" : "publish", key, on_published);
-    if (call == NULL) {
+    struct publish_call *asked = value_call_new(sizeof *asked, log, is_same ? "prolong" : "publish", key, on_published);
+    if (asked == NULL) {
         return QVT_NO_MEMORY;
     }
+    asked->on_saved = on_saved;
+    asked->data = data;
 
+    struct redis_call *call = &asked->call;
     redis_command_text(&call->command, replica);
     redis_command_uint(&call->command, ttl_ms);
     redis_command_uint(&call->command, digest);
@@ -218,6 +238,11 @@ qvt_status redis_publish(struct store_log *base, const char *replica, const char
 
     redis_call_start(call);
     return QVT_OK;
+}
+
+qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
+{
+    return publish_value(redis_log_of(base), replica, key, value, ttl_ms, NULL, NULL);
 }
 
 /* ---- collect ---- */
@@ -366,7 +391,12 @@ void redis_collect(struct store_log *base, const char *key, store_on_collect on_
 void redis_save(struct store_log *log, uint32_t number, qvt_slice part, store_on_saved on_saved, void *data)
 {
     QVT_ASSERT(number == 0);
-    on_saved(data, redis_publish(log, SAVED_NAME, SAVED_KEY, part, SAVED_TTL_MS));
+
+    /* The whole part is sent each time, because the last save may have failed. */
+    drop_copy(find_copy(redis_log_of(log), hash_name(hash_key(SAVED_KEY), SAVED_NAME)));
+    if (publish_value(redis_log_of(log), SAVED_NAME, SAVED_KEY, part, SAVED_TTL_MS, on_saved, data) != QVT_OK) {
+        on_saved(data, QVT_NO_MEMORY, "");
+    }
 }
 
 void redis_read_saved(struct store_log *log, store_on_collect on_read, void *data)

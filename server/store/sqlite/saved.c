@@ -89,8 +89,7 @@ static qvt_status run_save(struct sqlite_job *base, struct sqlite_file *file, qv
 static void finish_save(struct sqlite_job *base, qvt_status status, const qvt_error *error)
 {
     struct save_job *job = (struct save_job *)(void *)base;
-    (void)error;
-    job->on_saved(job->data, status);
+    job->on_saved(job->data, status, error == NULL ? "" : error->message);
     buf_deinit(&job->part);
     free(job);
 }
@@ -99,7 +98,7 @@ void sqlite_save(struct store_log *log, uint32_t number, qvt_slice part, store_o
 {
     struct save_job *job = malloc(sizeof *job);
     if (job == NULL) {
-        on_saved(data, QVT_NO_MEMORY);
+        on_saved(data, QVT_NO_MEMORY, "");
         return;
     }
 

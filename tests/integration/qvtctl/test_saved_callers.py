@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Callers, and the last finds of builds, outlast the tracker that has counted them."""
 
+import re
 import resource
 import sqlite3
 import time
@@ -23,6 +24,9 @@ class SavingCase(Case):
 
     def expect_callers(self, *names):
         until(lambda: self.needs() == {"1.0": list(names)}, what=f"the callers {names}")
+
+    def expect_log(self, pattern):
+        until(lambda: re.search(pattern, self.server.log()), what=pattern)
 
 
 class Sqlite(SavingCase):
@@ -74,6 +78,16 @@ class Sqlite(SavingCase):
         self.crash_when_saved("billing")
         self.expect_callers("billing")
 
+    def test_failed_saves_are_logged_once(self):
+        self.server.stop()
+        self.sql("CREATE TABLE saved (id INTEGER PRIMARY KEY, store_id TEXT, part BLOB CHECK (part IS NULL))")
+        self.server.start()
+        self.find("1.0", "billing")
+        self.expect_log('level=warn event="callers not saved" cluster=default .*constraint failed')
+
+        self.server.stop()  # the tracker tries to save once more
+        self.assertEqual(1, self.server.log().count("callers not saved"))
+
     def test_damaged_parts_are_replaced(self):
         self.find("1.0", "billing")
         self.server.stop()
@@ -95,6 +109,17 @@ class Sqlite(SavingCase):
 
 
 class Redis(SavingCase, redis_harness.TestCase):
+    def test_a_refused_save_is_logged_and_repeated(self):
+        redis = self.use(redis_harness.RedisServer())
+        self.begin(redis.url)
+        redis.cli("SET", SAVED_KEY, "not a hash")
+        self.find("1.0", "front-1.0-a")
+        self.expect_log('level=warn event="callers not saved" cluster=default')
+
+        redis.cli("DEL", SAVED_KEY)
+        self.expect_log("callers saved again")
+        self.assertEqual("hash", redis.cli("TYPE", SAVED_KEY))
+
     def test_the_finds_of_a_build_outlast_all_trackers_but_not_the_cluster(self):
         redis = self.use(redis_harness.RedisServer())
         self.begin(redis.url)

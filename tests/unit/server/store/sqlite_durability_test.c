@@ -260,8 +260,9 @@ static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(v
     end();
 }
 
-static void note_saved(void *data, qvt_status status)
+static void note_saved(void *data, qvt_status status, const char *why)
 {
+    EXPECT_EQUAL(why[0] == '\0', status == QVT_OK);
     *(qvt_status *)data = status;
 }
 
