@@ -1,5 +1,6 @@
 qvt_library(qvt_app
     SOURCES
+        certificate_watch.c
         driver.c
         entropy_pool.c
         flag_table.c

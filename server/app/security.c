@@ -97,15 +97,6 @@ qvt_status security_load_tls(qvt_rpc_tls **out, const qvt_rpc_tls_server_options
     return qvt_rpc_tls_new_server(out, options, error);
 }
 
-void security_warn_of_expiry(const qvt_rpc_tls *tls, const struct log *log)
-{
-    int64_t now_s = clock_wall_us(clock_system()) / 1000000;
-    if (qvt_rpc_tls_expires_at(tls) < now_s) {
-        log_write(log, LOG_WARN, "tls certificate has expired",
-                  log_int("seconds_ago", now_s - qvt_rpc_tls_expires_at(tls)));
-    }
-}
-
 /* ---- when to read files again ---- */
 
 enum { RETRY_CHECKS = 30 };

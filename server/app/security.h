@@ -29,9 +29,6 @@ bool security_reload_authorizer(struct authorizer *authorizer, const struct sett
 QVT_MUST_CHECK qvt_status security_load_tls(qvt_rpc_tls **out, const qvt_rpc_tls_server_options *options,
                                             qvt_error *error);
 
-/* Writes a warning when the certificate has expired. */
-void security_warn_of_expiry(const qvt_rpc_tls *tls, const struct log *log);
-
 /* ---- when to read files again ---- */
 
 enum { FILE_WATCH_MAX = 3 };

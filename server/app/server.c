@@ -24,6 +24,7 @@
 #include "base/descriptors.h"
 #include "base/minmax.h"
 #include "rpc/call/runtime.h"
+#include "server/app/certificate_watch.h"
 #include "server/app/driver.h"
 #include "server/app/entropy_pool.h"
 #include "server/app/flags.h"
@@ -34,7 +35,13 @@
 #include "server/app/start_wait.h"
 #include "server/app/systemd.h"
 
-enum { DRAIN_CHECK_MS = 10, LAME_DUCK_CHECK_MS = 100, GRACE_LEFT_MIN_MS = 1000, SIGNALS = 3 };
+enum {
+    DRAIN_CHECK_MS = 10,
+    LAME_DUCK_CHECK_MS = 100,
+    CERTIFICATE_CHECK_MS = 1000,
+    GRACE_LEFT_MIN_MS = 1000,
+    SIGNALS = 3
+};
 
 static const int SIGNAL_NUMBERS[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
@@ -45,6 +52,8 @@ struct server {
     uv_signal_t signals[SIGNALS];
     uv_timer_t drain_timer;
     uv_timer_t reload_timer;
+    uv_timer_t certificate_timer;
+    struct certificate_watch certificate;
     struct file_watch auth_files;
     struct file_watch tls_files;
     struct start_wait start_wait;
@@ -159,6 +168,7 @@ static void on_store_closed(void *data)
     }
     uv_close((uv_handle_t *)&server->drain_timer, NULL);
     uv_close((uv_handle_t *)&server->reload_timer, NULL);
+    uv_close((uv_handle_t *)&server->certificate_timer, NULL);
 }
 
 static void on_gateway_closed(void *data)
@@ -291,6 +301,17 @@ static void fail(struct server *server, const qvt_error *error)
 
 /* ---- reload ---- */
 
+static int64_t wall_s(void)
+{
+    return clock_wall_us(clock_system()) / 1000000;
+}
+
+static void on_certificate_timer(uv_timer_t *timer)
+{
+    struct server *server = timer->data;
+    certificate_watch_check(&server->certificate, wall_s());
+}
+
 /* Open connections keep the old credentials. */
 static void use_tls(struct server *server, qvt_rpc_tls *tls)
 {
@@ -299,7 +320,7 @@ static void use_tls(struct server *server, qvt_rpc_tls *tls)
     qvt_rpc_server_use_tls(server->grpc, tls);
     gateway_use_tls(server->gateway, tls);
     log_write(server->log, LOG_INFO, "tls files reloaded", log_int("expires_at", qvt_rpc_tls_expires_at(tls)));
-    security_warn_of_expiry(tls, server->log);
+    certificate_watch_load(&server->certificate, qvt_rpc_tls_expires_at(tls), wall_s());
 }
 
 static void reload_tls(struct server *server)
@@ -442,11 +463,15 @@ static void init_handles(struct server *server)
 
     uv_timer_init(&server->loop, &server->drain_timer);
     uv_timer_init(&server->loop, &server->reload_timer);
-    server->drain_timer.data = server->reload_timer.data = server;
+    uv_timer_init(&server->loop, &server->certificate_timer);
+    server->drain_timer.data = server->reload_timer.data = server->certificate_timer.data = server;
 
     uint32_t every_ms = server->settings->reload_interval_ms;
     if (every_ms > 0 && (server->authorizer != NULL || server->tls != NULL)) {
         uv_timer_start(&server->reload_timer, on_reload_timer, every_ms, every_ms);
+    }
+    if (server->tls != NULL) {
+        uv_timer_start(&server->certificate_timer, on_certificate_timer, CERTIFICATE_CHECK_MS, CERTIFICATE_CHECK_MS);
     }
 }
 
@@ -549,7 +574,8 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
     QVT_TRY(blame_settings(listening_check(settings, error), error));
     QVT_TRY(blame_settings(security_load_tls(&server.tls, &settings->tls, error), error));
     if (server.tls != NULL) {
-        security_warn_of_expiry(server.tls, log);
+        server.certificate.log = log;
+        certificate_watch_load(&server.certificate, qvt_rpc_tls_expires_at(server.tls), wall_s());
     }
 
     if (uv_loop_init(&server.loop) != 0) {

@@ -49,7 +49,7 @@ ALLOWED = {
     ("server/replica/live_silo.c", "replica_on_silo"): SHOWN,
     ("server/replica/live_silo.c", "replica_record_heartbeat"): SHOWN,
     ("common/rpc/net/tls_verify.c", "judge"): CERTIFICATE,
-    ("server/app/security.c", "security_warn_of_expiry"): CERTIFICATE,
+    ("server/app/server.c", "wall_s"): CERTIFICATE,
     ("server/replica/commit.c", "begin_batch"):
         "records keep when a silo registered; if the clock was set back, a power cut may count as several crashes",
     ("server/replica/commit.c", "propose_command"): KEPT,

@@ -259,6 +259,17 @@ class Tls(harness.TestCase):
         with SecureServer(self, files=files) as server:
             self.assertEqual(server.curl("GET", "/readyz", args=["-k"]).status, 200)
 
+    def test_a_certificate_that_ends_soon_is_logged_at_the_start_and_at_a_reload(self):
+        with SecureServer(self) as server:
+            self.assertEqual(1, server.log().count('level=warn event="tls certificate ends soon"'))
+            server.process.send_signal(signal.SIGHUP)
+            harness.until(lambda: server.log().count("tls certificate ends soon") == 2, what="the second warning")
+
+    def test_a_running_tracker_warns_when_the_last_week_begins(self):
+        files = self.authority.sign("ending", dns=["localhost"], until=7 * 24 + 3 / 3600)
+        with SecureServer(self, files=files, args=["--reload-interval", "0s"]) as server:
+            harness.until(lambda: "tls certificate ends soon" in server.log(), what="the warning")
+
     def test_an_expired_certificate_is_served_with_a_warning(self):
         expired = self.authority.sign("expired", dns=["localhost"], since=-48, until=-24)
         with SecureServer(self, files=expired) as server:
