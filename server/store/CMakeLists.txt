@@ -31,6 +31,7 @@ qvt_library(qvt_store
         redis/lease_views.c
         redis/leases.c
         redis/load.c
+        redis/membership.c
         redis/nodes.c
         redis/operations.c
         redis/redis.c

@@ -27,7 +27,7 @@ enum tls_protocol {
     TLS_NAMELESS /* has no name in ALPN, which is left out: the protocol of Redis */
 };
 
-/* Read only `open`, `failure` and `gnutls` from outside. Invariants: in and out are set only inside a function; once
+/* Read only `open`, `failure`, `used_alias` and `gnutls` from outside. Invariants: in and out are set only inside a function; once
  * open, in is empty again when tls_session_read has given nothing. */
 struct tls_session {
     gnutls_session_t gnutls;
@@ -43,6 +43,7 @@ struct tls_session {
     char host[TLS_HOST_MAX];              /* client: whom the server's certificate must name */
     const char *aliases[TLS_ALIASES_MAX]; /* client: the certificate may name one of these instead */
     size_t alias_count;
+    const char *used_alias; /* the alias that the certificate names in place of the host; NULL: none */
 };
 
 /* Takes a reference to the credentials, which decide whether this is a client or a server. A client gives a host

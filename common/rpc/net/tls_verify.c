@@ -157,15 +157,19 @@ static int refuse_absent(struct tls_session *session)
     return GNUTLS_E_CERTIFICATE_ERROR;
 }
 
-/* Returns the alias that the certificate is for, or else the host. GnuTLS verifies only one name with the chain. */
-static const char *choose_name(const struct tls_session *session, gnutls_x509_crt_t certificate)
+/* If the certificate is not for the host, returns the alias that it is for. Otherwise returns NULL. */
+static const char *find_alias(const struct tls_session *session, gnutls_x509_crt_t certificate)
 {
+    if (session->alias_count == 0 || gnutls_x509_crt_check_hostname(certificate, session->host) != 0) {
+        return NULL;
+    }
+
     for (size_t i = 0; i < session->alias_count; i++) {
         if (gnutls_x509_crt_check_hostname(certificate, session->aliases[i]) != 0) {
             return session->aliases[i];
         }
     }
-    return session->host;
+    return NULL;
 }
 
 int tls_verify_peer(gnutls_session_t gnutls)
@@ -182,10 +186,14 @@ int tls_verify_peer(gnutls_session_t gnutls)
         return refuse(session, GNUTLS_A_BAD_CERTIFICATE, "cannot be read");
     }
 
+    /* GnuTLS verifies only one name with the chain. */
+    session->used_alias = find_alias(session, certificate);
+    const char *name = session->used_alias != NULL ? session->used_alias : session->host;
+
     unsigned verdict = 0;
     gnutls_typed_vdata_st data[2] = {
         text_data(GNUTLS_DT_KEY_PURPOSE_OID, is_server ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER),
-        text_data(GNUTLS_DT_DNS_HOSTNAME, choose_name(session, certificate)),
+        text_data(GNUTLS_DT_DNS_HOSTNAME, name),
     };
     int code = gnutls_certificate_verify_peers(gnutls, data, is_server ? 1 : 2, &verdict);
     if (code < 0) {

@@ -38,8 +38,9 @@ struct redis_store {
     size_t open;                       /* how many handles and connections are not closed yet */
     struct redis_error_log errors;
     struct redis_nodes nodes;
-    uint64_t next_survey_ms;           /* by uv_now */
-    uint64_t next_exchange_warning_ms; /* by uv_now */
+    uint64_t next_survey_ms;            /* by uv_now */
+    uint64_t next_exchange_warning_ms;  /* by uv_now */
+    struct redis_address warned_master; /* the last master whose certificate got a warning */
     bool warned_memory;
     bool warned_role;
     bool has_wait; /* Redis has shown that it takes WAIT */

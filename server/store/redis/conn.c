@@ -196,6 +196,7 @@ static void choose_next_node(struct redis_conn *conn)
         conn->next_learned++;
     } else {
         conn->next++;
+        conn->url_tries++;
     }
 }
 
@@ -224,6 +225,12 @@ void conn_fail(struct redis_conn *conn, const char *why)
 const struct redis_address *redis_conn_target(const struct redis_conn *conn)
 {
     return &conn->target;
+}
+
+const char *redis_conn_certificate_alias(const struct redis_conn *conn)
+{
+    const struct tls_session *tls = conn->stream->tls;
+    return tls == NULL ? NULL : tls->used_alias;
 }
 
 bool redis_conn_is_up(const struct redis_conn *conn)
@@ -315,6 +322,7 @@ static void dispatch_reply(struct redis_conn *conn, const redisReply *reply)
     /* A server that greets but does not serve (CLUSTERDOWN, LOADING, MOVED) is not asked again at once. */
     if (conn->pause_ms > 0 && shows_service(conn, reply)) {
         conn->pause_ms = 0;
+        conn->next_guess = 0;
     }
     answer_first(conn, reply);
 }
@@ -462,6 +470,13 @@ qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_o
     return status;
 }
 
+void conn_make_last_optional(struct redis_conn *conn)
+{
+    if (!list_is_empty(&conn->requests)) {
+        LIST_ENTRY(conn->requests.prev, struct redis_request, link)->is_optional = true;
+    }
+}
+
 qvt_status redis_conn_try(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply, void *data,
                           const char *format, ...)
 {
@@ -471,8 +486,8 @@ qvt_status redis_conn_try(struct redis_conn *conn, uint32_t patience_ms, redis_o
     qvt_status status = send_formatted(conn, patience_ms, on_reply, data, format, arguments);
     va_end(arguments);
 
-    if (status == QVT_OK && !list_is_empty(&conn->requests)) {
-        LIST_ENTRY(conn->requests.prev, struct redis_request, link)->is_optional = true;
+    if (status == QVT_OK) {
+        conn_make_last_optional(conn);
     }
     return status;
 }
@@ -600,10 +615,12 @@ static void on_pause_over(uv_timer_t *timer)
 
     if (conn->redirect.port != 0) {
         conn->target = conn->redirect;
-    } else if (conn->tries_learned) {
+    } else if (conn->tries_learned && learned->count > 0) {
         conn->target = learned->addresses[conn->next_learned % learned->count];
+        conn->source = REDIS_FROM_GUESS;
     } else {
         conn->target = url->addresses[conn->next % url->count];
+        conn->source = conn->url_tries < url->count ? REDIS_FROM_URL : REDIS_FROM_URL_LAST;
     }
     resolve(conn);
 }
@@ -648,6 +665,7 @@ qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_optio
     (void)snprintf(conn->name, sizeof conn->name, "%s", options->name);
     list_init(&conn->requests);
     list_init(&conn->waiters);
+    conn->url_tries = 1;
     conn->open = 1;
     (void)uv_timer_init(options->loop, &conn->timer);
     conn->timer.data = conn;
@@ -665,13 +683,25 @@ static void follow_redirection(struct redis_conn *conn, const char *error)
 {
     static const char *const moved[] = {"MOVED ", NULL};
     const bool is_first = conn->redirect.port == 0;
-    if (!redis_nodes_read_redirection(&conn->redirect, error, &conn->target)) {
+    struct redis_nodes *nodes = conn->options.nodes;
+    struct redis_address node;
+    if (!redis_nodes_read_redirection(&node, error, &conn->target)) {
         return;
     }
-    if (conn->options.url->kind == REDIS_CLUSTER) {
-        redis_nodes_add(conn->options.nodes, &conn->redirect);
+    nodes->has_redirected = true;
+
+    if (node.host[0] != '\0') {
+        conn->source = REDIS_FROM_REDIRECTION;
+        redis_nodes_add(nodes, &node);
+    } else if (redis_nodes_guess_host(&node, &conn->next_guess, nodes, conn->options.url, &conn->target)) {
+        conn->source = REDIS_FROM_GUESS;
+    } else {
+        conn_fail(conn,
+                  "it redirects to a node whose host it does not know; set cluster-announce-hostname on each node");
+        return;
     }
 
+    conn->redirect = node;
     conn->asking_until_ms = redis_error_is(error, moved) ? 0 : uv_now(conn->options.loop) + ASKING_MS;
     conn->skips_pause = is_first;
     conn_reconnect(conn);

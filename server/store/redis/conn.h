@@ -26,7 +26,7 @@ struct redis_conn_options {
     struct redis_tls *tls;          /* NULL: cleartext */
     const struct log *log;          /* may be NULL */
     struct redis_error_log *errors; /* gets every error reply; may be NULL */
-    struct redis_nodes *nodes;      /* shared by all connections; needed only for a Redis Cluster */
+    struct redis_nodes *nodes;      /* shared by all connections; may be NULL if Redis never redirects */
     const char *name;               /* for the log; copied */
     qvt_slice script;               /* loaded before on_up; static; empty: none */
     uint32_t timeout_ms;            /* the limit for connecting, and for each answer */
@@ -47,6 +47,10 @@ bool redis_conn_is_up(const struct redis_conn *conn);
 
 /* Where it connects to. Borrowed. */
 const struct redis_address *redis_conn_target(const struct redis_conn *conn);
+
+/* For a connection that is up: the host of the URL that Redis's certificate names in place of the target. NULL: the
+ * certificate names the target, or there is no TLS. */
+const char *redis_conn_certificate_alias(const struct redis_conn *conn);
 
 /* Embedded in what waits for the connection. */
 struct redis_waiter {

@@ -5,6 +5,7 @@
 #include "base/secrets.h"
 #include "rpc/net/lookup.h"
 #include "server/store/redis/conn.h"
+#include "server/store/redis/membership.h"
 #include "server/store/redis/stream.h"
 
 #define REDIS_SHA_LEN 40
@@ -27,9 +28,12 @@ struct redis_conn {
     struct sockaddr_storage peer; /* the address of the stream */
     uint32_t pause_ms;
     uint32_t next;                 /* which of the URL's addresses to try */
+    uint32_t url_tries;            /* how many of them it has tried since one was admitted, with this attempt */
     uint32_t next_learned;         /* which of the learned nodes to try */
+    uint32_t next_guess;           /* the turn of redis_nodes_guess_host */
     bool tries_learned;            /* this attempt begins at a learned node */
     struct redis_address target;   /* where it connects to */
+    enum redis_source source;      /* in a Redis Cluster: how it has got the target */
     struct redis_address redirect; /* by MOVED, ASK or a Sentinel; port 0: none */
     uint64_t awaits_until_ms;      /* until then `redirect` is to become the master, even if connecting fails */
     uint64_t moving_until_ms;      /* until then it counts as moving */
@@ -75,6 +79,9 @@ void conn_on_timer(uv_timer_t *timer);
 
 /* As redis_conn_ask, but in any state. The callback's data is the connection. */
 QVT_MUST_CHECK qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_reply, const char *format, ...);
+
+/* Treats the last request as redis_conn_try does. */
+void conn_make_last_optional(struct redis_conn *conn);
 
 /* Connects from a timer, because the caller may still be handling a reply of the old stream. */
 void conn_connect_soon(struct redis_conn *conn);

@@ -1,7 +1,8 @@
 /* The commands that a new connection sends before it is up.
  *
  * The connection logs in. It asks a Sentinel only for the master. At any other Redis, it selects the database, checks
- * the role, and loads the script.
+ * the role, and loads the script. Before that, a node of a Redis Cluster must show that it belongs to the tracker's
+ * cluster (membership.h).
  *
  * The first wrong answer ends the connection. */
 #include <stdio.h>
@@ -157,19 +158,12 @@ static qvt_status log_in(struct redis_conn *conn, const char *user, const char *
     return status;
 }
 
-/* UNAUTHENTICATED: the file with the password cannot be read. NO_MEMORY. */
-static qvt_status send_greeting(struct redis_conn *conn)
+/* Sends the last commands of the greeting. NO_MEMORY. */
+static qvt_status send_setup(struct redis_conn *conn)
 {
     const struct redis_url *url = conn->options.url;
-    qvt_slice script = conn->options.script;
-    conn->is_replica = false;
+    const qvt_slice script = conn->options.script;
 
-    if (conn->asks_sentinel) {
-        QVT_TRY(log_in(conn, url->sentinel_user, "", url->sentinel_password_file));
-        return conn_greet_with(conn, on_master, "SENTINEL get-master-addr-by-name %s", url->master);
-    }
-
-    QVT_TRY(log_in(conn, url->user, url->password, url->password_file));
     if (url->database != 0) {
         QVT_TRY(conn_greet_with(conn, on_greeted, "SELECT %u", url->database));
     }
@@ -181,6 +175,62 @@ static qvt_status send_greeting(struct redis_conn *conn)
         return conn_greet_with(conn, on_last, "PING");
     }
     return conn_greet_with(conn, on_last, "SCRIPT LOAD %b", script.data, script.len);
+}
+
+static qvt_status send_optional(struct redis_conn *conn, redis_on_reply on_reply, const char *command)
+{
+    QVT_TRY(conn_greet_with(conn, on_reply, command));
+    conn_make_last_optional(conn);
+    return QVT_OK;
+}
+
+/* Whether the connection may use this Redis; otherwise it has failed. */
+static bool admit(struct redis_conn *conn, const redisReply *reply)
+{
+    const char *refusal = redis_membership_admit(&conn->options, &conn->target, conn->source, reply);
+    if (refusal != NULL) {
+        conn_fail(conn, refusal);
+    } else if (redis_source_is_url(conn->source)) {
+        conn->url_tries = 0;
+    }
+    return refusal == NULL;
+}
+
+/* A Redis without cluster mode gives the same error for ASKING as for CLUSTER SLOTS. So ASKING shows such a Redis even if
+ * the ACL forbids CLUSTER SLOTS. */
+static void on_asking(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    if (reply != NULL && redis_nodes_compare(conn->options.nodes, reply) == REDIS_NO_CLUSTER) {
+        (void)admit(conn, reply);
+    }
+}
+
+static void on_slots(void *data, const redisReply *reply)
+{
+    struct redis_conn *conn = data;
+    if (reply != NULL && admit(conn, reply) && send_setup(conn) != QVT_OK) {
+        conn_fail(conn, "out of memory");
+    }
+}
+
+/* UNAUTHENTICATED: the file with the password cannot be read. NO_MEMORY. */
+static qvt_status send_greeting(struct redis_conn *conn)
+{
+    const struct redis_url *url = conn->options.url;
+    conn->is_replica = false;
+
+    if (conn->asks_sentinel) {
+        QVT_TRY(log_in(conn, url->sentinel_user, "", url->sentinel_password_file));
+        return conn_greet_with(conn, on_master, "SENTINEL get-master-addr-by-name %s", url->master);
+    }
+
+    QVT_TRY(log_in(conn, url->user, url->password, url->password_file));
+    if (redis_membership_is_checked(&conn->options)) {
+        QVT_TRY(send_optional(conn, on_asking, "ASKING"));
+        return send_optional(conn, on_slots, "CLUSTER SLOTS");
+    }
+    return send_setup(conn);
 }
 
 void conn_greet(struct redis_conn *conn)

@@ -92,9 +92,27 @@ static void on_policy(void *data, const redisReply *reply)
     }
 }
 
+/* Whoever has the key of a Sentinel can pose as such a master. The tracker only warns, because installations may share
+ * one certificate. */
+static void check_certificate(struct redis_store *store)
+{
+    const struct redis_address *master = redis_conn_target(store->conn);
+    const char *alias = redis_conn_certificate_alias(store->conn);
+    if (store->options.url.kind != REDIS_SENTINEL || alias == NULL ||
+        redis_address_equal(master, &store->warned_master)) {
+        return;
+    }
+
+    store->warned_master = *master;
+    log_write(store->options.log, LOG_WARN, "certificate of the redis master names only a sentinel",
+              log_text("host", master->host), log_uint("port", master->port), log_text("sentinel", alias));
+}
+
 static void on_store_up(void *data)
 {
     struct redis_store *store = data;
+    check_certificate(store);
+
     qvt_status status = redis_conn_try(store->conn, 0, on_policy, store, "CONFIG GET maxmemory-policy");
     (void)status; /* without memory, the next connection asks */
     redis_restart_began(store);

@@ -42,7 +42,7 @@ static void on_slots(void *data, const redisReply *reply)
 {
     struct redis_store *store = data;
     if (reply != NULL) {
-        redis_nodes_read_slots(&store->nodes, reply, redis_conn_target(store->conn));
+        redis_nodes_replace(&store->nodes, reply, redis_conn_target(store->conn));
     }
 }
 

@@ -5,7 +5,7 @@ qvt_script_test(integration_redis_commands
     NEEDS qvtd qvtctl
     LABELS integration quick)
 
-foreach(suite IN ITEMS builds claims clusters copies counts cut_off decisions drains emptied failover homes judge probe proxies redirections refusals replicas rollouts shared_votes silent_proxies votes writable tls standstill managed)
+foreach(suite IN ITEMS builds claims clusters copies counts cut_off decisions drains emptied failover homes judge membership probe proxies redirections refusals replicas rollouts shared_votes silent_proxies votes writable tls standstill managed)
     qvt_script_test(integration_redis_${suite}
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration)
@@ -21,6 +21,7 @@ qvt_label_tests(soak integration_redis_clock)
 
 qvt_test_cost(integration_redis_faults 190 PROCESSORS 2)
 qvt_test_cost(integration_redis_topologies 90 PROCESSORS 2)
+qvt_test_cost(integration_redis_membership 60)
 qvt_test_cost(integration_redis_refusals 60)
 qvt_test_cost(integration_redis_shared_votes 60 PROCESSORS 2)
 qvt_test_cost(integration_redis_homes 60)

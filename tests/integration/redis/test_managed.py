@@ -105,7 +105,7 @@ class TestManaged(redis_harness.TestCase):
             source.cli("MIGRATE", "127.0.0.1", target.port, "", 0, 5000, "KEYS", *keys.split("\n"))
         # Both ends still say that the slot is on its way.
         load.progress()
-        self.assertGreater(self.calls(target, "asking"), 0)
+        self.assertGreater(self.calls(target, "asking"), self.calls(target, "cluster.slots"))  # a greeting has both
         for node in (target, source):
             node.cli("CLUSTER", "SETSLOT", slot, "NODE", target.cli("CLUSTER", "MYID"))
         until(lambda: self.asks_no_more(load, target), what="the end of ASKING")

@@ -59,6 +59,18 @@ class TestTls(redis_harness.TestCase):
         self.assert_serves(server)
         self.assertIn("connection=fail-overs", server.log())
 
+    def test_a_master_whose_certificate_names_only_a_sentinel_gets_one_warning(self):
+        only_sentinel = Tls(self.authority, self.authority.sign("sentinel", dns=["localhost"]))
+        for tls, warnings in ((only_sentinel, 1), (self.tls, 0)):
+            master = self.use(RedisServer(tls=tls))
+            sentinel = self.use(Sentinel(master.port, quorum=1, tls=tls))
+            server = self.replica(f"rediss+sentinel://localhost:{sentinel.port}/mymaster", *self.flags)
+            self.assert_serves(server)
+
+            master.cli("CLIENT", "KILL", "TYPE", "normal")
+            until(lambda: server.curl("POST", "/v1/clusters/new/silos", SILO).status == 200, what="a write")
+            self.assertEqual(warnings, server.log().count("names only a sentinel"), server.log())
+
     def test_a_cluster_in_which_other_nodes_have_the_slots(self):
         nodes = self.use(RedisCluster(tls=self.tls))
         self.assert_serves(self.replica(nodes.url, *self.flags), ("default", "blue", "red"))
