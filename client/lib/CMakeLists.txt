@@ -40,6 +40,7 @@ qvt_library(qvt_client
         core/error_log.c
         core/facts.c
         core/fork_count.c
+        core/fork_log.c
         core/headers.c
         core/id_owner.c
         core/lease.c

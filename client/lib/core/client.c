@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "client/lib/core/fork_log.h"
 #include "client/lib/core/options.h"
 #include "client/lib/core/remote_call.h"
 #include "client/lib/core/watch.h"
@@ -221,6 +222,7 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms)
         return;
     }
 
+    fork_log_set_activity(client, NULL);
     client->leaving.run = on_leave;
     client->farewell_ms = farewell_ms;
     if (loop_is_current(&client->loop)) {

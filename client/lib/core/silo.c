@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "client/lib/core/call.h"
 #include "client/lib/core/client.h"
+#include "client/lib/core/fork_log.h"
 #include "client/lib/core/method_counts.h"
 #include "client/lib/core/options.h"
 #include "rules/validate.h"
@@ -186,12 +187,14 @@ qvt_status qvt_client_unregister_async(qvt_client *client, const qvt_call_option
 
 void qvt_client_set_empty(qvt_client *client, bool is_empty)
 {
-    facts_set_empty(&client->facts, is_empty);
+    if (client_takes_reports(client)) {
+        facts_set_empty(&client->facts, is_empty);
+    }
 }
 
 void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed)
 {
-    if (actor_type != NULL && !client_is_foreign(client)) {
+    if (actor_type != NULL && client_takes_reports(client)) {
         call_counts_add(&client->facts.counts, actor_type, latency_us, failed);
     }
 }
@@ -202,7 +205,7 @@ void qvt_client_note_method(qvt_client *client, const char *actor_type, const ch
     struct call_counts *counts = &client->facts.counts;
     if (atomic_load_explicit(&counts->skips_methods, memory_order_relaxed) || actor_id == NULL || method == NULL) {
         qvt_client_note_call(client, actor_type, latency_us, failed);
-    } else if (actor_type != NULL && !client_is_foreign(client)) {
+    } else if (actor_type != NULL && client_takes_reports(client)) {
         struct actor_call call = {.actor_type = actor_type,
                                   .actor_id = actor_id,
                                   .method = method,
@@ -215,21 +218,21 @@ void qvt_client_note_method(qvt_client *client, const char *actor_type, const ch
 
 void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed)
 {
-    if (actor_type != NULL && !client_is_foreign(client)) {
+    if (actor_type != NULL && client_takes_reports(client)) {
         call_counts_add_many(&client->facts.counts, actor_type, succeeded, failed);
     }
 }
 
 void qvt_client_heartbeat(qvt_client *client)
 {
-    if (!client_is_foreign(client)) {
+    if (client_takes_reports(client)) {
         lease_post_hurry(&client->registration.lease);
     }
 }
 
 void qvt_client_set_health(qvt_client *client, const qvt_health *health)
 {
-    if (!client_is_foreign(client)) {
+    if (client_takes_reports(client)) {
         facts_set_health(&client->facts, health);
     }
 }

@@ -20,6 +20,7 @@
 #include "client/lib/codec/silo_copy.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/fork_count.h"
+#include "client/lib/core/fork_log.h"
 #include "client/lib/core/options.h"
 
 /* The milliseconds since called_ms or waiting_ms. Another thread may have set them after now_ms. */
@@ -375,6 +376,9 @@ void qvt_client_set_activity(qvt_client *client, qvt_activity *activity)
 {
     if (!client_is_foreign(client)) {
         facts_set_activity(&client->facts, activity == NULL ? NULL : &activity->hooks);
+        fork_log_set_activity(client, activity == NULL ? NULL : &activity->counts);
+    } else if (activity != NULL) {
+        fork_log_lost_report(client);
     }
 }
 
@@ -681,6 +685,7 @@ static void count_call_in_rollout(qvt_actor *actor, uint64_t latency_us, bool fa
 /* Outside a rollout, this reads only the actor's first cache line. */
 static inline void count_call(qvt_actor *actor, uint64_t latency_us, bool failed)
 {
+    fork_log_check_activity(actor->counts->owner);
     if (call_counts_rollout(actor->counts->owner) == 0) {
         call_type_add(actor->counts, latency_us, failed);
     } else {

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/portable.h"
 #include "client/lib/core/client.h"
+#include "client/lib/core/fork_log.h"
 #include "client/lib/host/life/life.h"
 
 static qvt_silo_report read_report(struct qvt_silo *silo)
@@ -52,7 +53,7 @@ qvt_deactivation_reason qvt_deactivation_why(const qvt_deactivation *deactivatio
 void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
 {
     struct qvt_silo *silo = deactivation->silo;
-    if (client_is_foreign(silo->client)) {
+    if (!client_takes_reports(silo->client)) {
         return;
     }
     facts_end_save(&silo->client->facts, &deactivation->save, status != QVT_OK);

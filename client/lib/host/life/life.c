@@ -18,6 +18,7 @@
 #include "base/portable.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/error_log.h"
+#include "client/lib/core/fork_log.h"
 #include "client/lib/host/homes/homes.h"
 #include "client/lib/host/life/detached.h"
 #include "client/lib/core/options.h"
@@ -387,25 +388,12 @@ qvt_client *qvt_silo_client(qvt_silo *silo)
     return silo->client;
 }
 
-/* Logs only once in each process. */
-static void log_fork(const qvt_silo *silo)
-{
-    static _Atomic(uint32_t) logged_forks;
-    if (atomic_exchange(&logged_forks, fork_count()) == fork_count()) {
-        return;
-    }
-
-    qvt_error error;
-    qvt_error_set(&error, QVT_FAILED_PRECONDITION, "FORKED",
-                  "the silo was started before this process was forked: call qvt_silo_start after fork or daemon");
-    log_failure(&silo->client->options, "silo does not run here", &error);
-}
-
 /* False in a process that was forked after the start. The log then says so. */
 static bool runs_here(const qvt_silo *silo)
 {
     if (client_is_foreign(silo->client)) {
-        log_fork(silo);
+        fork_log_once(silo->client, "silo does not run here",
+                      "the silo was started before this process was forked: call qvt_silo_start after fork or daemon");
         return false;
     }
     return true;

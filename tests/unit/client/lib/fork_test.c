@@ -108,4 +108,101 @@ static void child_is_refused_at_once_by_every_function(void)
     qvt_client_free(client);
 }
 
-SUITE_MAIN("client/fork", SUITE_CASE(child_is_refused_at_once_by_every_function))
+/* ---- reports, which return no error ---- */
+
+enum report { CALL, CALLS, METHOD, SILENCE, HEALTH, EMPTY, HEARTBEAT, ACTIVITY, ACTOR_CALL };
+
+static enum report tried_report;
+static unsigned fork_lines;
+static qvt_activity *activity;
+static qvt_actor *actor;
+
+static void count_fork_line(void *data, qvt_log_level level, const char *line)
+{
+    (void)data;
+    (void)level;
+    if (strstr(line, "reason=FORKED") != NULL) {
+        fork_lines++;
+    }
+}
+
+static void use_log(qvt_client_options *options)
+{
+    options->on_log = count_fork_line;
+}
+
+static qvt_client *connect_with_activity(void)
+{
+    qvt_client *client = tracker_connect_silo(use_log);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "Order", "1"), QVT_OK);
+    qvt_client_set_activity(client, activity);
+    return client;
+}
+
+static void free_with_activity(qvt_client *client)
+{
+    qvt_client_free(client);
+    qvt_actor_release(actor);
+    qvt_activity_free(activity);
+}
+
+static void send_report(qvt_client *client)
+{
+    switch (tried_report) {
+    case CALL: qvt_client_note_call(client, "Order", 1, true); break;
+    case CALLS: qvt_client_note_calls(client, "Order", 1, 1); break;
+    case METHOD: qvt_client_note_method(client, "Order", "1", "Get", 1, true); break;
+    case SILENCE: qvt_client_note_silence(client, 1); break;
+    case HEALTH: qvt_client_set_health(client, &(qvt_health){1, 2, 3}); break;
+    case EMPTY: qvt_client_set_empty(client, false); break;
+    case HEARTBEAT: qvt_client_heartbeat(client); break;
+    case ACTIVITY: qvt_client_set_activity(client, activity); break;
+    case ACTOR_CALL: qvt_actor_note_call(actor, 1, true); break;
+    }
+}
+
+static bool report_is_logged_once(qvt_client *client)
+{
+    send_report(client);
+    send_report(client);
+    return fork_lines == 1;
+}
+
+static void each_child_logs_its_lost_reports_once(void)
+{
+    static const enum report rows[] = {CALL, CALLS, METHOD, SILENCE, HEALTH, EMPTY, HEARTBEAT, ACTIVITY, ACTOR_CALL};
+    qvt_client *client = connect_with_activity();
+    FOR_EACH_ROW(i, rows) {
+        tried_report = rows[i];
+        expect_refused(client, report_is_logged_once);
+
+        send_report(client);
+        EXPECT_EQUAL(fork_lines, 0);
+    }
+    free_with_activity(client);
+}
+
+static bool actor_call_is_not_logged(qvt_client *client)
+{
+    (void)client;
+    qvt_actor_note_call(actor, 1, true);
+    return fork_lines == 0;
+}
+
+static void child_may_use_an_activity_that_no_client_reports(void)
+{
+    qvt_client *client = connect_with_activity();
+    qvt_client_set_activity(client, NULL);
+    expect_refused(client, actor_call_is_not_logged);
+
+    qvt_client_set_activity(client, activity);
+    qvt_client_free(client);
+    client = tracker_connect_silo(use_log);
+    expect_refused(client, actor_call_is_not_logged);
+    free_with_activity(client);
+}
+
+SUITE_MAIN("client/fork", SUITE_CASE(child_is_refused_at_once_by_every_function),
+           SUITE_CASE(each_child_logs_its_lost_reports_once),
+           SUITE_CASE(child_may_use_an_activity_that_no_client_reports))
