@@ -10,13 +10,14 @@ public sealed class IngressTests : TrackerTest
     private const string AwaitRequest = "http-request wait-for-body time 1m unless { path_end /Watch }";
 
     [Theory]
-    [InlineData(404)]
-    [InlineData(500)]
-    [InlineData(502)]
-    public async Task AProxyWithoutATrackerIsUnavailableForCallsAndStreams(int status)
+    [InlineData("status 404 content-type text/plain", "HTTP status 404")]
+    [InlineData("status 500 content-type text/plain", "HTTP status 500")]
+    [InlineData("status 502 content-type text/plain", "HTTP status 502")]
+    [InlineData("status 200 content-type application/grpc hdr grpc-status 12", "grpc-status 12")]
+    public async Task AProxyWithoutATrackerIsUnavailableForCallsAndStreams(string head, string words)
     {
         using var proxy = new Haproxy();
-        string answer = $"http-request return status {status} content-type text/plain string gone";
+        string answer = $"http-request return {head} string gone";
         await proxy.StartAsync(Tracker.Folder, "http", AwaitRequest, answer);
         using TrackerClient client = ClientOf(proxy);
 
@@ -24,7 +25,7 @@ public sealed class IngressTests : TrackerTest
         {
             var error = await Assert.ThrowsAsync<TrackerException>(() => ask(client));
             Assert.Equal(StatusCode.Unavailable, error.Code);
-            Assert.Contains($"HTTP status {status}", error.Message);
+            Assert.Contains(words, error.Message);
         }
     }
 
@@ -44,7 +45,10 @@ public sealed class IngressTests : TrackerTest
 
     [Theory]
     [InlineData("status 403", StatusCode.PermissionDenied)]
-    [InlineData("status 404 content-type application/grpc string x hdr grpc-status 12", StatusCode.Unimplemented)]
+    [InlineData(
+        "status 404 content-type application/grpc string x hdr grpc-status 12 hdr grpc-message unknown",
+        StatusCode.Unimplemented
+    )]
     public async Task OtherAnswersKeepTheirCodes(string answer, StatusCode code)
     {
         using var proxy = new Haproxy();

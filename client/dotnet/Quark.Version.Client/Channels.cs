@@ -182,8 +182,8 @@ internal static partial class Channels
     }
 
     /// <summary>
-    /// A proxy that has no tracker answers 404 or 5xx without grpc-status. This makes the call Unavailable.
-    /// By gRPC's table, 404 would mean that the tracker lacks the method.
+    /// A proxy that has no tracker answers 404 or 5xx without grpc-status, or Unimplemented without a message.
+    /// This makes the call Unavailable. By gRPC's table, 404 would mean that the tracker lacks the method.
     /// </summary>
     private sealed class ProxyAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
     {
@@ -205,15 +205,31 @@ internal static partial class Channels
                 throw new RpcException(new Status(StatusCode.Unavailable, "the server reset the stream with CANCEL"));
             }
 
-            int code = (int)response.StatusCode;
-            bool lacksTracker = code is 404 or (>= 500 and < 600) && !response.Headers.Contains("grpc-status");
-            if (!lacksTracker)
+            if (DescribeProxyAnswer(response) is not string answer)
             {
                 return response;
             }
 
             response.Dispose();
-            throw new RpcException(new Status(StatusCode.Unavailable, $"the server answered with HTTP status {code}"));
+            throw new RpcException(new Status(StatusCode.Unavailable, $"the server answered with {answer}"));
+        }
+
+        /// <summary>Returns null unless the answer shows a proxy that has no tracker.</summary>
+        private static string? DescribeProxyAnswer(HttpResponseMessage response)
+        {
+            if (!response.Headers.TryGetValues("grpc-status", out var statuses))
+            {
+                int code = (int)response.StatusCode;
+                return code is 404 or (>= 500 and < 600) ? $"HTTP status {code}" : null;
+            }
+
+            bool hasMessage =
+                response.Headers.TryGetValues("grpc-message", out var texts) && texts.Any(text => text.Length > 0);
+            if (statuses.Contains("12") && !hasMessage)
+            {
+                return "grpc-status 12 and no message, as a proxy without a route does";
+            }
+            return null;
         }
     }
 

@@ -36,10 +36,11 @@ static enum exit_code show(const struct session *session, int status)
     return is_serving ? EXIT_DONE : EXIT_REFUSED;
 }
 
-/* A proxy that forwards only the tracker's own service answers 404 for the standard one. */
+/* A proxy that forwards only the tracker's own service has no route for the standard one. */
 static bool lacks_standard_service(const qvt_error *error)
 {
-    return error->status == QVT_UNIMPLEMENTED || strstr(error->message, "HTTP status 404") != NULL;
+    return error->status == QVT_UNIMPLEMENTED || strstr(error->message, "HTTP status 404") != NULL ||
+           strstr(error->message, "grpc-status 12") != NULL;
 }
 
 /* A tracker without the standard service is healthy when it answers for its cluster. */

@@ -103,7 +103,7 @@ bool channel_has_untried_address(const qvt_rpc_channel *channel);
 size_t channel_address_count(const qvt_rpc_channel *channel);
 
 /* From now on, a call ends with UNAVAILABLE if a proxy shows that it has no server. The proxy does so with HTTP status
- * 404 or 5xx without grpc-status. If its answer has begun, it resets the stream with INTERNAL_ERROR. This departs from
+ * 404 or 5xx without grpc-status, or with UNIMPLEMENTED without a message. If its answer has begun, it resets the stream with INTERNAL_ERROR. This departs from
  * gRPC's tables, so it is only for qvt's own channels to trackers. */
 void channel_expect_proxy(qvt_rpc_channel *channel);
 

@@ -153,12 +153,21 @@ enum client_block client_response_block(struct client_response *response, bool e
     return CLIENT_BLOCK_FOREIGN;
 }
 
+/* Envoy turns its 404 into UNIMPLEMENTED without a message. Trackers of all releases send a message with that status. */
+static bool lacks_route(const struct client_response *response)
+{
+    return response->expects_proxy && response->ending.status == QVT_UNIMPLEMENTED && response->ending.text.len == 0;
+}
+
 /* If a unary call gets no answer or several, gRPC's table of status codes tells the client to report UNIMPLEMENTED. */
 void client_response_finish(struct client_response *response, qvt_rpc_kind kind, bool inside_message)
 {
     bool wants_one = kind == QVT_RPC_UNARY || kind == QVT_RPC_CLIENT_STREAMING;
     if (!response->has_grpc_status) {
         set_foreign_ending(response);
+    } else if (lacks_route(response)) {
+        client_ending_set(&response->ending, QVT_UNAVAILABLE,
+                          "the server answered with grpc-status 12 and no message, as a proxy without a route does");
     } else if (response->ending.status == QVT_OK && inside_message) {
         client_ending_set(&response->ending, QVT_INTERNAL, "the server's last message is cut");
     } else if (response->ending.status == QVT_OK && wants_one && response->messages != 1) {

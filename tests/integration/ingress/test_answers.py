@@ -30,6 +30,11 @@ listen tracker
 
 NO_ROUTE = "http-request return status 404 content-type text/plain string gone if { nbsrv eq 0 }"
 
+NO_ROUTE_OF_ENVOY = """
+    http-request return status 200 hdr grpc-status 12 if { nbsrv eq 0 } || !{ path_beg /quark. }
+    http-after-response set-header content-type application/grpc
+"""
+
 # The tracker serves each write three times, and the client gets only the last answer.
 LOSE_ANSWERS = """
     http-request set-var(proc.writes) var(proc.writes,0),add(1) if { path_reg /(Register|Update|Unregister|Control) }
@@ -86,8 +91,26 @@ class NoRoute(ProxyCase):
         self.tell_proxy("enable server tracker/tracker")
         harness.until(lambda: self.get("actor-types/Order/proxies").get("proxies"), what="a report of the proxy")
 
+    def test_envoy_without_a_route_is_unreachable(self):
+        self.start_proxy(NO_ROUTE_OF_ENVOY)
+        self.assertEqual("SERVING\n", self.qvtctl("health"))
+
+        self.tell_proxy("disable server tracker/tracker")
+        for command in ("status", "health", "watch"):
+            self.assertRegex(self.qvtctl(command, code=UNREACHABLE), "UNAVAILABLE.*grpc-status 12")
+
+    def test_a_tracker_that_lacks_a_method_ends_a_wait(self):
+        self.start_proxy("http-request set-path %[path]OfTomorrow")
+        self.assertIn("unknown method", self.qvtctl("rollout", "wait", "Order", "1.1.0", code=1))
+
     def test_commands_that_wait_outlast_the_outage(self):
-        self.start_proxy(NO_ROUTE)
+        self.check_waits_through_outage(NO_ROUTE)
+
+    def test_commands_that_wait_outlast_the_outage_behind_envoy(self):
+        self.check_waits_through_outage(NO_ROUTE_OF_ENVOY)
+
+    def check_waits_through_outage(self, rules):
+        self.start_proxy(rules)
         self.start_rollout("50%:1h,100%")
         commands = ("rollout wait Order 1.1.0", "rollout status Order --follow", "silo list --watch")
         waiting = [self.start_qvtctl(*command.split()) for command in commands]

@@ -226,6 +226,12 @@ static qvt_status call_through_proxy(void (*answer)(struct script_stream *stream
 static void answer_404_with_grpc_status(struct script_stream *stream)
 {
     script_respond(stream, SCRIPT_LAST, ":status", "404", "content-type", "application/grpc", "grpc-status", "12",
+                   "grpc-message", "unknown method", NULL);
+}
+
+static void answer_no_route(struct script_stream *stream)
+{
+    script_respond(stream, SCRIPT_LAST, ":status", "200", "content-type", "application/grpc", "grpc-status", "12",
                    NULL);
 }
 
@@ -247,6 +253,7 @@ static void proxy_without_a_server_is_unavailable_if_the_channel_expects_a_proxy
     }
 
     EXPECT_EQUAL(call_through_proxy(answer_with_reset), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(call_through_proxy(answer_no_route), QVT_UNAVAILABLE);
     EXPECT_EQUAL(call_through_proxy(answer_404_with_grpc_status), QVT_UNIMPLEMENTED);
 }
 
