@@ -7,6 +7,7 @@ qvt_library(qvt_mirror
         contracts.c
         decisions.c
         find.c
+        lost_store.c
         many.c
         mirror.c
         policy.c

@@ -53,7 +53,7 @@ struct audit_view audit_view(const struct image *entry)
 struct audit_summary audit_summarize(const struct image *entry)
 {
     const struct audit_view view = audit_view(entry);
-    struct audit_summary summary = {.rollout = 0};
+    struct audit_summary summary = {.event = view.event};
     qvt_slice rest = view.after, actor_type;
     if (view.kind != RECORD_KIND_ROLLOUT) {
         return summary;
@@ -85,6 +85,25 @@ struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice ke
 void audit_cursor_advance(struct audit_cursor *cursor)
 {
     *cursor = cursor_at(cursor->record->next[0]);
+}
+
+struct audit_view audit_find_last(const struct mirror *mirror, uint32_t event, uint32_t kind, qvt_slice key)
+{
+    struct audit_view last = {.number = 0};
+    struct audit_cursor cursor = audit_cursor_after(mirror, qvt_slice_make(NULL, 0));
+    for (; cursor.entry != NULL; audit_cursor_advance(&cursor)) {
+        if (cursor.summary.event != event) {
+            continue;
+        }
+
+        const struct audit_view entry = audit_view(cursor.entry);
+        /* An entry about other fields of a silo must not hide the last decision about its scheduling. */
+        const bool is_detail = kind == RECORD_KIND_SILO && field_of(entry.after, SILO_INFO_FIELD_SCHEDULING).value == 0;
+        if (entry.kind == kind && qvt_slice_equal(entry.key, key) && !is_detail) {
+            last = entry;
+        }
+    }
+    return last;
 }
 
 qvt_status audit_index_new(struct table *index, const struct mirror *mirror)

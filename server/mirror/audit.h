@@ -25,6 +25,7 @@ struct audit_view audit_view(const struct image *entry);
 struct audit_summary {
     uint64_t rollout; /* as audit_rollout_identity; 0: the entry is about something else */
     uint64_t names;   /* a hash of the rollout's service and of the types that the entry lists */
+    uint32_t event;
     bool lacks_types; /* the entry lists only some types */
 };
 
@@ -40,6 +41,9 @@ struct audit_cursor {
 /* The first entry whose key is greater than this one. */
 struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice key);
 void audit_cursor_advance(struct audit_cursor *cursor);
+
+/* Finds the last entry with this event about the record. All zero: there is none. */
+struct audit_view audit_find_last(const struct mirror *mirror, uint32_t event, uint32_t kind, qvt_slice key);
 
 /* Fills an empty table with the mirror's entries, which it borrows. Call table_deinit even after NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_index_new(struct table *index, const struct mirror *mirror);

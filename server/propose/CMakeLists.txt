@@ -6,6 +6,7 @@ qvt_library(qvt_propose
         command.c
         draft.c
         liveness.c
+        lost_store.c
         policy.c
         policy_apply.c
         put_back.c
@@ -34,6 +35,7 @@ qvt_library(qvt_propose
         rollouts/service.c
         rollouts/service_control.c
         rollouts/service_record.c
+        rollouts/service_restore.c
         rollouts/settling.c
         rollouts/type_rollout.c
         rollouts/type_start.c

@@ -175,17 +175,34 @@ static qvt_status delete_old_entries(struct draft *draft, size_t most)
     return QVT_OK;
 }
 
-qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after, const char *why)
+/* As put_entry, but with another author and reason than the change has. */
+static qvt_status put_entry_as(struct draft *draft, uint32_t event, struct change_key name, struct image *after,
+                               qvt_slice who, qvt_slice why)
 {
     const qvt_slice callers_who = draft->change.who, callers_why = draft->change.why;
-    draft->change.who = qvt_slice_text("qvtd");
-    draft->change.why = qvt_slice_text(why);
-    qvt_status status = put_entry(draft, event, (struct change_key){image_kind(after), image_key(after)}, after);
+    draft->change.who = who;
+    draft->change.why = why;
+    qvt_status status = put_entry(draft, event, name, after);
     draft->change.who = callers_who;
     draft->change.why = callers_why;
+    return status;
+}
 
-    QVT_TRY(status);
+qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after, const char *why)
+{
+    const struct change_key name = {image_kind(after), image_key(after)};
+    QVT_TRY(put_entry_as(draft, event, name, after, qvt_slice_text("qvtd"), qvt_slice_text(why)));
     return delete_old_entries(draft, FORGET_MAX);
+}
+
+/* Readers show an entry about a setting as one about the whole cluster. */
+qvt_status audit_put_about_store(struct draft *draft, uint32_t event, qvt_slice who, qvt_slice why)
+{
+    if (!draft_may_put_upgrades(draft)) {
+        return QVT_OK;
+    }
+    return put_entry_as(draft, event, (struct change_key){RECORD_KIND_SETTING, qvt_slice_text("store")}, NULL, who,
+                        why);
 }
 
 qvt_status audit_put(struct draft *draft, uint32_t event)
@@ -202,7 +219,9 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
 
     for (size_t i = 0; i < puts; i++) {
         struct image *image = draft->change.puts[i];
-        QVT_TRY(put_entry(draft, event, (struct change_key){image_kind(image), image_key(image)}, image));
+        if (image_kind(image) != RECORD_KIND_AUDIT) {
+            QVT_TRY(put_entry(draft, event, (struct change_key){image_kind(image), image_key(image)}, image));
+        }
     }
     for (size_t i = 0; i < deletes; i++) {
         QVT_TRY(put_entry(draft, event, draft->change.deletes[i], NULL));

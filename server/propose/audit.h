@@ -14,6 +14,9 @@ QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 QVT_MUST_CHECK qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after,
                                                const char *why);
 
+/* Puts an entry that is about no single record, if the store may have entries. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_about_store(struct draft *draft, uint32_t event, qvt_slice who, qvt_slice why);
+
 /* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct image *entry);
 

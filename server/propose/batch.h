@@ -46,6 +46,7 @@ struct batch {
     bool is_recovering;        /* the store may have lost a decision */
     bool awaits_silos;         /* the store has lost silos that may register again */
     int64_t loaded_at_us;      /* wall clock: when this tracker first loaded the cluster */
+    int64_t began_empty_us;    /* as for batch_set_began_empty */
 
     /* Working memory for drafts. */
     struct buf scratch;  /* a record's value while it is encoded */

@@ -28,6 +28,10 @@ void batch_await_silos(struct batch *batch);
 /* Says when the tracker first loaded the cluster, by the wall clock. It has heard no silo before that time. */
 void batch_set_loaded_at(struct batch *batch, int64_t loaded_at_us);
 
+/* Tells the batch when the cluster began in an empty store, by the wall clock. An older silo then shows that the records
+ * were lost. 0: no silo can show that. */
+void batch_set_began_empty(struct batch *batch, int64_t began_empty_us);
+
 /* Call it while holders that the mirror has lost may still have leases. CreateCluster then ends no hold. */
 void batch_set_had_holders(struct batch *batch);
 

@@ -18,6 +18,7 @@
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
 #include "server/propose/homes/homes.h"
+#include "server/propose/lost_store.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 #include "server/propose/silo.h"
@@ -315,6 +316,7 @@ static qvt_status commit_registration(const struct registration *registration, s
     if (needs_audit_entry(registration, draft, draft->change.put_count != puts)) {
         draft->audit = AUDIT_DETAIL;
     }
+    QVT_TRY(lost_store_on_register(draft, registration->request->held));
     return draft_commit(draft, CHANGE_EVENT_SILO_REGISTERED, out);
 }
 

@@ -643,6 +643,7 @@ static qvt_status begin_batch(struct replica *replica)
 
     const int64_t loaded_for_us = replica_now_us(replica) - replica->loaded_us;
     batch_set_loaded_at(replica->batch, store_wall_us(replica->store) - loaded_for_us);
+    batch_set_began_empty(replica->batch, replica_began_empty_us(replica));
     return QVT_OK;
 }
 

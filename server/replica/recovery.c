@@ -265,6 +265,17 @@ static void update_found_empty(struct replica *replica, const struct store_snaps
     replica->found_empty = began_empty && (!replica->loaded || replica->found_empty);
 }
 
+int64_t replica_began_empty_us(const struct replica *replica)
+{
+    if (!replica->found_empty || replica->beginning.follows_loss || replica->put_back.store_id_before[0] != '\0') {
+        return 0;
+    }
+    if (mirror_head(replica->mirror)->revision == 0) {
+        return store_wall_us(replica->store);
+    }
+    return replica->beginning.wall_us;
+}
+
 void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
 {
     const char *held = request->held == NULL ? "" : request->held->store_id;

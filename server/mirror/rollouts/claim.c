@@ -1,12 +1,7 @@
 #include "server/mirror/rollouts/claim.h"
 
+#include "base/minmax.h"
 #include "server/mirror/rollouts/lineup.h"
-
-int64_t service_decided_us(const service_message *service, const build_message *build)
-{
-    const int64_t left_us = timestamp_us(build->left_at);
-    return (int)build->standing == STANDING_PROVEN && left_us == timestamp_us(service->created_at) ? 0 : left_us;
-}
 
 /* `open` is the open rollout whose target the build is, or NULL. */
 static enum proto_claimed claim_standing(const service_message *service, const build_message *build,
@@ -59,21 +54,11 @@ void mirror_encode_claim(const struct mirror *mirror, const struct mirror_silo *
 
     const struct mirror_service *service = build_service(placed);
     const service_message *record = service->message;
-    const build_message *own = record->builds[placed->trust], *rejected = NULL;
+    const build_message *own = record->builds[placed->trust], *rejected = service->last_rejected;
     struct silo_claim claim = {.service_created_us = timestamp_us(record->created_at), .was_ready = silo->was_ready};
     struct claimed_build *current = &claim.builds[claim.count++];
     *current = claim_build(mirror, service, service_current_build(record), own);
-
-    for (size_t i = 1; i < record->n_builds; i++) {
-        const int64_t decided_us = service_decided_us(record, record->builds[i]);
-        if (decided_us > current->decided_us) {
-            current->decided_us = decided_us;
-        }
-        if ((int)record->builds[i]->standing == STANDING_REJECTED &&
-            (rejected == NULL || decided_us > timestamp_us(rejected->left_at))) {
-            rejected = record->builds[i];
-        }
-    }
+    current->decided_us = later_of(current->decided_us, service->last_decided_us);
 
     if (own != service_current_build(record)) {
         claim.builds[claim.count++] = claim_build(mirror, service, own, own);

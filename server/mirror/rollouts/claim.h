@@ -7,9 +7,6 @@
 #include "server/mirror/rollouts/service.h"
 #include "server/record/silo_claim.h"
 
-/* When the build got its standing. 0: nobody has decided anything, as with the first build of a service. */
-int64_t service_decided_us(const service_message *service, const build_message *build);
-
 /* Encodes the claim for a silo of the mirror; NULL is fine. While a service settles, its silos get none, because they
  * may know more than the record does. */
 void mirror_encode_claim(const struct mirror *mirror, const struct mirror_silo *silo, struct encoder *encoder,

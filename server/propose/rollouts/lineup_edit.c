@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/audit.h"
 #include "server/propose/rollouts/rollout_draft.h"
 
 /* ---- reading ---- */
@@ -425,4 +426,17 @@ qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when)
 
     const bool is_older = edit->draft->batch->format < RECORD_FORMAT_SERVICES;
     return lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
+}
+
+qvt_status lineup_edit_put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why)
+{
+    struct draft *draft = edit->draft;
+    const char *name = draft_text(draft, edit->owner.name); /* the put may free the edit's own copy */
+    if (name == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    QVT_TRY(lineup_edit_put(edit, LINEUP_PUT_ALWAYS));
+    struct image *record = draft_own_image(draft, edit->owner.kind->record_kind, qvt_slice_text(name));
+    return audit_put_by_tracker(draft, event, record, why);
 }

@@ -55,6 +55,9 @@ enum lineup_put {
 /* Gives out the shares and puts the record, in place of one that the draft has put before. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when);
 
+/* Puts the record in any case, and an audit entry of the tracker for it. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status lineup_edit_put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why);
+
 /* Sets the service's stage, and puts its record. `open` is its open rollout, or NULL. */
 QVT_MUST_CHECK qvt_status draft_put_service(struct draft *draft, service_message *service, const rollout_message *open);
 

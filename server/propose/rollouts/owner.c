@@ -44,11 +44,21 @@ qvt_status owner_handle_gone_builds(struct lineup_edit *edit, uint32_t *event)
         !edit->owner.kind->is_guarded(draft->batch->mirror, edit->owner.name, &edit->lineup)) {
         return QVT_OK;
     }
+    if (lineup_replace_stand_in(&edit->lineup)) {
+        *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
+        return lineup_edit_put_with_entry(edit, *event,
+                                          "this build has silos again, and an old build only stood in for it");
+    }
     if (lineup_replace_gone_current(&edit->lineup, draft->now_us)) {
         *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
         return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
     }
     return QVT_OK;
+}
+
+static bool ends_with_audit_entry(const struct change *change)
+{
+    return image_kind(change->puts[change->put_count - 1]) == RECORD_KIND_AUDIT;
 }
 
 /* Makes one change for one build. The tracker repeats the command until nothing changes. */
@@ -65,7 +75,7 @@ qvt_status propose_follow_builds(struct draft *draft, const struct command *comm
         QVT_TRY(types_catch_up(draft, &event));
     }
 
-    if (event == CHANGE_EVENT_CURRENT_VERSION_CHANGED) {
+    if (event == CHANGE_EVENT_CURRENT_VERSION_CHANGED && !ends_with_audit_entry(&draft->change)) {
         struct image *first = draft->change.puts[0];
         (void)utf8_format(why, sizeof why, "the current %s is gone, and this one was current before",
                           owner_of_record(first).kind->build_noun);

@@ -17,4 +17,10 @@ bool service_accepts_claim(const struct draft *draft, const struct new_silo *sil
  * false, the service does not settle, and the edit is unchanged. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status service_settle(struct lineup_edit *edit, const struct mirror_silo *silo, bool *is_done);
 
+/* Whether the proven build became current only because it registered first, or because it had the most silos. */
+bool service_has_guessed(const struct lineup_edit *edit, const struct build *build);
+
+/* The time of the latest decision about the build that its silos have brought back; 0: they brought none. */
+int64_t service_claimed_us(const struct lineup_edit *edit, const struct build *build);
+
 #endif
