@@ -505,7 +505,7 @@ static enum exit_code preview_and_restore(struct session *session, const struct 
     if (newer > 0 && !request->dry_run) {
         return report(EXIT_REFUSED,
                       "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them, "
-                      "which also undoes later rollbacks",
+                      "which also undoes later rollbacks of the listed services and types",
                       newer);
     }
     return confirm_and_restore(session, invocation);
@@ -550,7 +550,8 @@ const struct command command_snapshot_restore = {
         "what\n"
         "changes. If something was set after the snapshot was saved, nothing changes without --force. Each cluster "
         "changes in\n"
-        "one step. What the snapshot does not have stays as it is. Needs the role admin. Reads stdin if FILE is -.\n",
+        "one step. What the snapshot does not have stays as it is. Needs the role admin. Reads stdin if FILE is -.\n"
+        "If the tracker has lost its data, the releases and rollbacks that running silos remember stay.\n",
     .refuses_empty_names = true,
     .flags = restore_flags,
     .options_size = sizeof(struct restore_options),
