@@ -131,18 +131,23 @@ static bool has_later_decision(const struct service_merge *merge, const struct b
     return has_gone || service_claimed_us(&merge->edit, build) > taken_us;
 }
 
-/* Whether the current build is a guess that the snapshot corrects. A proven build needs `force`, because the service may
- * have gone back to it. */
+/* Whether the snapshot knows better than the tracker which build is current. */
 static bool has_mistaken_current(const struct service_merge *merge)
 {
-    const struct build *current = lineup_find_current(&merge->edit.lineup);
-    if (current == NULL || !is_obsolete(merge, current)) {
+    const struct lineup_edit *edit = &merge->edit;
+    const struct build *current = lineup_find_current(&edit->lineup);
+    if (current == NULL || !is_obsolete(merge, current) ||
+        has_later_decision(merge, current, service_find_build(merge->saved, current->key))) {
         return false;
     }
 
-    const bool may_yield = merge->restore->is_forced && merge->edit.open == NULL;
-    return (saved_standing(merge, current) == STANDING_REJECTED || may_yield) &&
-           !has_later_decision(merge, current, service_find_build(merge->saved, current->key));
+    const bool has_outdated_claim = edit->lineup.is_settling && lineup_has_claimed_current(&edit->lineup);
+    if (has_outdated_claim || saved_standing(merge, current) == STANDING_REJECTED) {
+        return true;
+    }
+
+    /* An earlier proven build yields only to `force`, because the service may have gone back to it. */
+    return merge->restore->is_forced && edit->open == NULL && service_has_guessed(edit, current);
 }
 
 /* Whether the tracker has taken an obsolete build for a new release. */

@@ -3,7 +3,7 @@
 
 import since_59506a1
 from every_release import Data, Libraries, Trackers
-from releases import Case, RedisServer, build_release, harness, qvtctl, until
+from releases import TODAY, Case, RedisServer, build_release, harness, qvtctl, until
 
 BEFORE = build_release("1068592")
 
@@ -48,6 +48,46 @@ class SavedCallers(Case):
                 # The reader must not learn of the caller from the counts that trackers exchange.
                 redis.cli("DEL", "{qvt:default}:soft:demand")
                 self.expect_caller(self.run_tracker(reader, redis.url), "front 1.0")
+
+
+class LostStore(Case):
+    before = BEFORE
+
+    def release(self, build, server, name):
+        qvtctl(build, server, "silo", "register", name, f"--address={name}:1", "--service=orders", f"--build={name}")
+        until(lambda: self.builds(server)[:1] == [name], what=f"the current build {name}")
+        qvtctl(build, server, "silo", "unregister", name)
+
+    def builds(self, server):
+        services = server.curl("GET", "/v1/services?linearizable=true").json["services"]
+        return [build["buildId"] for service in services for build in service["builds"]]
+
+    def test_an_old_tracker_reads_the_entry_of_a_loss_and_a_long_list_of_builds(self):
+        redis = self.enterContext(RedisServer())
+        new = self.run_tracker(TODAY, redis.url)
+        silo = {"siloId": "survivor", "address": "survivor", "port": 1}
+        new.curl("POST", "/v1/silos", {"silo": silo, "held": {"incarnation": 7, "storeId": "0" * 32}})
+        qvtctl(TODAY, new, "policy", "set", "--steps=100%:0s")
+        for name in "abcdef":
+            self.release(TODAY, new, name)
+
+        old = self.run_tracker(BEFORE, redis.url)
+        self.assertEqual(list("fedcba"), self.builds(old))
+        self.assertIn("the store began empty", old.curl("GET", "/v1/audit").body)
+        qvtctl(BEFORE, new, "status")
+        qvtctl(BEFORE, new, "audit")
+
+    def test_an_old_snapshot_adds_to_a_rebuilt_service(self):
+        old, file = self.run_tracker(BEFORE, "memory"), f"{self.folder}/backup"
+        qvtctl(BEFORE, old, "policy", "set", "--steps=100%:0s")
+        for name in "ab":
+            self.release(BEFORE, old, name)
+        qvtctl(BEFORE, old, "snapshot", "save", file)
+
+        new = self.run_tracker(TODAY, "memory")
+        self.release(TODAY, new, "c")
+        qvtctl(TODAY, new, "snapshot", "restore", file)
+        self.assertEqual(list("cba"), self.builds(new))
 
 
 class SharedVotes(Case, since_59506a1.Votes):

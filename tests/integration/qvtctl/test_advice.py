@@ -459,6 +459,54 @@ class Homes(homes_case.HomesCase, AdviceCase):
         self.assertIn("blocked", self.follow(self.output_of(self.move), "homes"))
 
 
+class Backups(AdviceCase):
+    """The tracker has lost its store. In the backup, v1 is current, and the build "bad" is rejected."""
+
+    def setUp(self):
+        super().setUp()
+        self.file = f"{self.folder}/backup"
+        self.do("policy set --mode backward")
+        self.build("v1", version="1.1.0")
+        self.build("bad", version="1.1.0")
+        self.do("rollout rollback orders")
+        self.do(f"snapshot save {self.file}")
+        self.before = self.ok("GET", "silos/v1")
+        self.server = self.serve()
+
+    def restart_silos(self, *builds):
+        for build in builds:
+            self.build(build, version="1.1.0")
+        self.call(version="1.1.0")
+
+    def expect_restore(self, current):
+        self.do(f"snapshot restore {self.file}")
+        self.assertRegex(self.do("services"), rf"(?s){current} +PROVEN +current.*bad +REJECTED")
+
+    def test_store_lost(self):
+        silo = self.before["silo"]
+        held = {"incarnation": silo["incarnation"], "storeId": self.before["position"]["storeId"]}
+        self.ok("POST", "silos", {"silo": silo, "held": held})
+        self.call()
+        self.assertEqual({None}, set(self.caller.next_picks()))
+
+        [problem] = self.problems("STORE_LOST")
+        [command] = re.findall("`(.*?)`", problem["text"])
+        self.paste_all([command.replace("FILE", self.file)], may_lose_calls=True)
+        self.assertEqual({"v1"}, set(self.caller.next_picks()))
+        self.assertEqual([], self.problems("STORE_LOST"))
+
+    def test_a_restore_while_a_rejected_build_is_rolled_out(self):
+        self.restart_silos("v1", "bad")
+        self.follow(self.output_of(f"snapshot restore {self.file}"), "rollout rollback")
+        self.expect_restore("v1")
+
+    def test_a_restore_while_a_rejected_build_is_current(self):
+        self.restart_silos("bad", "v2")
+        self.follow(self.output_of(f"snapshot restore {self.file}"), "rollout skip")
+        harness.until(lambda: self.state() == "COMPLETED")
+        self.expect_restore("v2")
+
+
 class Formats(AdviceCase):
     """The advice asks the user to add the address of Redis, which the tracker does not reveal."""
 

@@ -211,6 +211,49 @@ class Snapshots(Case):
         self.assertEqual([], self.ok("GET", "/v1/services")["services"])
 
 
+class OldBuilds(Case):
+    """The builds a to f were released in this order, and only f still has a silo."""
+
+    def setUp(self):
+        super().setUp()
+        self.begin("--build-gone-after=1s")
+        self.ctl("policy", "set", "--steps", "100%:0s")
+        self.register("a-1")
+        for old, new in zip("abcde", "bcdef"):
+            self.register(f"{new}-1")
+            self.await_current(new)
+            self.ok("DELETE", f"/v1/silos/{old}-1")
+        self.ctl("policy", "set", "--steps", "25%:1h,100%:1h")
+
+    def await_current(self, build):
+        harness.until(lambda: self.standings()[0] == (build, "PROVEN"), what=f"the current build {build}")
+
+    def release(self, build, *flags):
+        self.register(f"{build}-1")
+        return harness.qvtctl("release", "orders", build, "--start", "true", "--stop", "true", *flags, server=self.server)
+
+    def test_a_woken_build_starts_no_rollout_and_only_stands_in(self):
+        before = self.standings()
+        self.register("a-1")
+        self.assertEqual(before, self.standings())
+
+        self.ok("DELETE", "/v1/silos/f-1")
+        self.await_current("a")
+        self.register("f-2")
+        self.await_current("f")
+        self.assertEqual(before, self.standings())
+        self.assertIn("only stood in", self.ok("GET", "/v1/audit")["entries"][-1]["why"])
+
+    def test_the_release_of_an_old_build_takes_its_steps_and_holds_its_silos(self):
+        self.assertIn("takes the steps again", self.release("b", "--for", "3s").stdout)
+        self.assertRegex(self.ctl("services"), r"b +PROVEN +target +1 +25%")
+        self.assertEqual("NOT_READY", self.ask("GET", "/v1/silos/b-1/ready").reason)
+
+    def test_the_release_of_a_recent_build_takes_no_steps(self):
+        self.assertIn("takes no steps", self.release("c", "--for", "3s").stdout)
+        self.await_current("c")
+
+
 class Files(Case):
     def test_the_first_service_raises_the_format_and_nothing_lowers_it(self):
         store = self.sqlite()

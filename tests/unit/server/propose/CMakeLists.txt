@@ -6,7 +6,12 @@ foreach(path IN ITEMS
         register request_check seed upgrade_records write
         drains/drain
         homes/homes
-        rollouts/readiness rollouts/rollout rollouts/service rollouts/settling rollouts/type_rollout)
+        rollouts/readiness rollouts/rollout rollouts/service rollouts/type_rollout)
     cmake_path(GET path FILENAME module)
     qvt_test(server_propose_${module}_test SOURCES ${path}_test.c LINK mirror_scene test_support)
+endforeach()
+
+qvt_library(claim_scene SOURCES rollouts/claim_scene.c LINK mirror_scene)
+foreach(module IN ITEMS service_restore settling)
+    qvt_test(server_propose_${module}_test SOURCES rollouts/${module}_test.c LINK claim_scene test_support)
 endforeach()

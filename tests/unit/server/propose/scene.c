@@ -27,6 +27,7 @@ qvt_status scene_run(struct scene *scene, const struct command *command)
     struct batch *batch;
     proposal_deinit(&scene->last);
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene->mirror), QVT_OK);
+    batch_set_began_empty(batch, scene->began_empty_us);
     if (scene->is_recovering) {
         batch_set_recovering(batch);
     }
