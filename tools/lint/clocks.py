@@ -55,6 +55,8 @@ ALLOWED = {
     ("server/replica/commit.c", "propose_command"): KEPT,
     ("server/api/methods/change_check.c", "propose"): KEPT,
     ("server/replica/recovery.c", "make_refill"): KEPT,
+    ("server/replica/recovery.c", "replica_began_empty_us"):
+        "an incarnation is a time of the wall clock; if the clock was set back, the status may not report a lost store",
     ("server/api/write.c", "creates_cluster"): KEPT,
     ("server/api/api.c", "api_new"):
         "records keep when a silo started; if the clock was set back, a restarted tracker may not wait for quiet callers",
