@@ -7,7 +7,7 @@
  * An attempt that fails is logged and repeated after a pause. A refusal ends the silo only while it registers. The silo
  * also ends if another process takes its id. Leaving takes no longer than deadline_ms, even if the tracker or the
  * application does not answer. A second signal shortens it. If no tracker answers, the silo does not wait for moves
- * (rules/homes/announcement.h). */
+ * (rules/homes/announcement.h). A silo without homes serves on while it waits for a tracker. */
 #include <string.h>
 
 #include "base/minmax.h"
@@ -116,9 +116,19 @@ static bool await_predecessor(struct qvt_silo *silo)
 
 /* --- announcements of a silo that leaves --- */
 
-/* A silo with homes waits so long for a tracker before it saves its actors. A tracker can restart in this time, and most
- * of the 10 s until Docker kills the silo are left. */
-#define HOMES_PATIENCE_MS 3000u
+/* A silo waits so long for a tracker before it saves its actors. A tracker can restart in this time, and most of the
+ * 10 s until Docker kills the silo are left. */
+#define PATIENCE_MS 3000u
+
+/* A silo that served until its stop tries so long in all to reach a tracker before it is ENDED. The program may then
+ * exit without qvt_silo_free, and a silo that has not unregistered counts as crashed. */
+#define UNHEARD_STOP_MS 15000u
+
+/* If the silo has served for all of that time, it still tries so long to unregister. */
+#define LAST_ATTEMPT_MS 250u
+
+/* A call's timer may fire a little early. With this margin, a silo that has used up its time always counts as late. */
+#define TIMER_MARGIN_MS 10u
 
 static uint32_t left_ms(const qvt_silo *silo)
 {
@@ -139,7 +149,7 @@ static void on_answer(void *data, const qvt_error *error)
 static bool announce(qvt_silo *silo, qvt_phase phase, uint32_t timeout_ms)
 {
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-    call.timeout_ms = min_u32(timeout_ms, left_ms(silo));
+    call.timeout_ms = (uint32_t)shorter_of(timeout_ms, (int64_t)left_ms(silo) + TIMER_MARGIN_MS);
 
     qvt_status status;
     if (phase == QVT_PHASE_ENDED) {
@@ -157,7 +167,7 @@ static bool announce(qvt_silo *silo, qvt_phase phase, uint32_t timeout_ms)
 
 static bool announce_drain(qvt_silo *silo, int64_t now_ms)
 {
-    const uint32_t patience_ms = silo->homes != NULL ? HOMES_PATIENCE_MS : ATTEMPT_MS;
+    const uint32_t patience_ms = silo->homes != NULL ? PATIENCE_MS : ATTEMPT_MS;
     return announce(silo, QVT_PHASE_DRAINING, announcement_begin(&silo->drain_announcement, patience_ms, now_ms));
 }
 
@@ -571,10 +581,10 @@ static bool await_answer(qvt_silo *silo, bool was_hurried)
     return atomic_load(&silo->answered) == QVT_OK;
 }
 
-static bool announce_and_wait(qvt_silo *silo, qvt_phase phase)
+static bool announce_and_wait(qvt_silo *silo, qvt_phase phase, uint32_t timeout_ms)
 {
     const bool was_hurried = atomic_load(&silo->is_hurried);
-    return announce(silo, phase, ATTEMPT_MS) && await_answer(silo, was_hurried);
+    return announce(silo, phase, timeout_ms) && await_answer(silo, was_hurried);
 }
 
 /* Waits until the callback thread is free. False: the time is over, or a second signal came. */
@@ -615,12 +625,47 @@ static bool announces_leaving(const qvt_silo *silo)
     return !has_crashed(silo) && !silo->client->registration.shares_instance;
 }
 
-/* If the tracker is unreachable, the silo still leaves: its lease ends by itself. A silo that was superseded sends
- * nothing more, because another process has its id. */
-static void leave(qvt_silo *silo)
+/* Whether callers could go to other silos, but pick this one until a tracker tells them of its stop. */
+static bool is_picked_until_heard(const qvt_silo *silo)
 {
-    const uint32_t farewell_ms = min_u32(silo->options.deadline_ms / 10, FAREWELL_MAX_MS);
-    stop_following_drain(silo);
+    return silo->homes == NULL && qvt_silo_phase(silo) == QVT_PHASE_ACTIVE && announces_leaving(silo) &&
+           !atomic_load(&silo->is_superseded) && !atomic_load(&silo->is_hurried);
+}
+
+/* An application may also save its state when on_progress reports DRAINING. */
+static bool may_have_to_save(const qvt_silo *silo)
+{
+    return silo->options.deactivate != NULL || silo->options.on_progress != NULL;
+}
+
+/* Announces the drain, and returns true if no tracker has answered. */
+static bool announce_drain_in_vain(qvt_silo *silo, uint32_t timeout_ms)
+{
+    return announce(silo, QVT_PHASE_DRAINING, timeout_ms) && !await_answer(silo, false) &&
+           is_unanswered(atomic_load(&silo->answered));
+}
+
+/* Keeps the silo ACTIVE while it announces its drain, because callers would repeat a refused call at the same silo.
+ * This takes at most half of the time for leaving. Returns how long the silo has waited in vain, or 0 if a tracker has
+ * answered. */
+static uint32_t serve_until_heard(qvt_silo *silo)
+{
+    const uint32_t longest_ms = min_u32(UNHEARD_STOP_MS, max_u32(silo->options.deadline_ms / 2, 1));
+    const uint32_t patience_ms = min_u32(PATIENCE_MS, longest_ms);
+    if (!announce_drain_in_vain(silo, patience_ms)) {
+        return 0;
+    }
+
+    log_end_without_tracker(silo->client, silo->copy->options.silo_id);
+    if (may_have_to_save(silo) || patience_ms == longest_ms) {
+        return patience_ms;
+    }
+    return announce_drain_in_vain(silo, longest_ms - patience_ms) ? longest_ms : 0;
+}
+
+/* Enters the phase DRAINING at once, announces it, and lets the homed slots move away. */
+static void begin_draining(qvt_silo *silo)
+{
     if (silo->drain == LIFE_WORKING) {
         enter_phase(silo, QVT_PHASE_DRAINING);
     }
@@ -636,6 +681,34 @@ static void leave(qvt_silo *silo)
     if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
         log_end_without_tracker(silo->client, silo->copy->options.silo_id);
     }
+}
+
+/* Returns whether the silo is unregistered. unheard_ms is the result of serve_until_heard. */
+static bool unregister_silo(qvt_silo *silo, bool is_empty, uint32_t unheard_ms)
+{
+    uint32_t timeout_ms = ATTEMPT_MS;
+    if (unheard_ms > 0) {
+        timeout_ms = max_u32(UNHEARD_STOP_MS - unheard_ms, LAST_ATTEMPT_MS);
+    } else if (is_empty && announces_leaving(silo)) {
+        (void)announce_and_wait(silo, QVT_PHASE_SHUTTING_DOWN, ATTEMPT_MS);
+    }
+    return announce_and_wait(silo, QVT_PHASE_ENDED, timeout_ms) && !atomic_load(&silo->is_superseded);
+}
+
+/* If the tracker is unreachable, the silo still leaves: its lease ends by itself. A silo that was superseded sends
+ * nothing more, because another process has its id. */
+static void leave(qvt_silo *silo)
+{
+    const uint32_t farewell_ms = min_u32(silo->options.deadline_ms / 10, FAREWELL_MAX_MS);
+    stop_following_drain(silo);
+
+    uint32_t unheard_ms = 0;
+    if (is_picked_until_heard(silo)) {
+        unheard_ms = serve_until_heard(silo);
+        enter_phase(silo, QVT_PHASE_DRAINING);
+    } else {
+        begin_draining(silo);
+    }
 
     const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
     const bool is_empty = drain(silo, empty_by_us) && await_homes(silo, empty_by_us);
@@ -646,10 +719,7 @@ static void leave(qvt_silo *silo)
     bool is_unregistered = false;
     if (!atomic_load(&silo->is_superseded)) {
         enter_phase(silo, QVT_PHASE_SHUTTING_DOWN);
-        if (is_empty && announces_leaving(silo)) {
-            (void)announce_and_wait(silo, QVT_PHASE_SHUTTING_DOWN);
-        }
-        is_unregistered = announce_and_wait(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);
+        is_unregistered = unregister_silo(silo, is_empty, unheard_ms);
     }
 
     pthread_mutex_lock(&silo->lock);
