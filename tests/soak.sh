@@ -12,6 +12,7 @@ mutants     plants faults in the product, which the simulation must find
 models      searches the models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
 versions    takes real silos and callers through written and random upgrades and rollbacks
+incidents   causes incidents between releases, and follows the advice of the status
 races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
@@ -85,6 +86,11 @@ soak_versions() {
     suite "versions-stories-$QVT_SEED" asan -L versions
 }
 
+soak_incidents() {
+    require build-asan build asan qvtd qvtctl versions_silo versions_caller
+    suite incidents asan -L incidents
+}
+
 soak_races() {
     require build-tsan build_tsan
     suite "races-$QVT_SEED" tsan -L threads
@@ -129,7 +135,7 @@ soak_floods() {
 
 soak_long() {
     build_long_tests
-    test_long soak -L soak -LE 'models|homes|versions|caches|proxy'
+    test_long soak -L soak -LE 'models|homes|versions|incidents|caches|proxy'
 }
 
 # Runs a command while each core also has a process that computes without a pause.

@@ -14,6 +14,10 @@ qvt_test_cost(integration_versions_main 140 PROCESSORS 3)
 qvt_test_cost(integration_versions_all 900 PROCESSORS 5)
 qvt_test_cost(integration_versions_drawn 1800 PROCESSORS 5)
 
+qvt_script_test(integration_incidents COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_incidents.py"
+    LABELS integration soak incidents TIMEOUT 1500)
+qvt_test_cost(integration_incidents 330 PROCESSORS 5)
+
 set(play_language ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py")
 qvt_script_test(integration_languages_python COMMAND ${play_language} python LABELS integration slow TIMEOUT 900)
 qvt_test_cost(integration_languages_python 70)

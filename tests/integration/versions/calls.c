@@ -5,7 +5,6 @@
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -28,6 +27,11 @@ static struct answer lost(const char *why)
 /* Returns 0, or an errno. ECONNREFUSED says that no process has got the call. */
 static int exchange(int link, const qvt_found_silo *silo, const struct call *call, struct answer *answer)
 {
+    const char *cut_off_from = options_text("cut_off_from");
+    if (cut_off_from != NULL && strncmp(silo->silo_id, cut_off_from, strlen(cut_off_from)) == 0) {
+        return ECONNREFUSED;
+    }
+
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
     there.sin_addr.s_addr = inet_addr(silo->address);
     if (connect(link, (struct sockaddr *)&there, sizeof there) != 0 || send(link, call, sizeof *call, 0) < 0) {
@@ -37,7 +41,7 @@ static int exchange(int link, const qvt_found_silo *silo, const struct call *cal
     struct pollfd readable = {.fd = link, .events = POLLIN};
     int count;
     do {
-        count = poll(&readable, 1, ANSWER_TIMEOUT_MS);
+        count = poll(&readable, 1, options_number("timeout_ms", ANSWER_TIMEOUT_MS));
     } while (count < 0 && errno == EINTR);
     if (count <= 0) {
         return ETIMEDOUT;
@@ -119,6 +123,9 @@ struct answer calls_make(qvt_client *client, bool is_from_silo)
     const unsigned number = atomic_fetch_add(&calls_made, 1), type_index = number % count_types();
     struct call call = {.is_from_silo = is_from_silo};
     snprintf(call.actor_id, sizeof call.actor_id, "actor-%u", number % ACTORS);
+    if (options_has("actor")) {
+        snprintf(call.actor_id, sizeof call.actor_id, "%s", options_text("actor"));
+    }
 
     struct answer answer = pick_and_call(client, type_index, &call);
     for (int left = options_has("without_retry") ? 0 : RETRIES; left > 0 && calls_answer_is(&answer, "refused");
@@ -131,10 +138,9 @@ struct answer calls_make(qvt_client *client, bool is_from_silo)
 
 enum turn calls_wait_for_turn(void)
 {
-    const char *every_ms = options_text("every_ms");
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    if (poll(&input, 1, every_ms != NULL ? (int)strtol(every_ms, NULL, 10) : IDLE_TURN_MS) <= 0) {
-        return every_ms != NULL ? TURN_CALL : TURN_NONE;
+    if (poll(&input, 1, options_number("every_ms", IDLE_TURN_MS)) <= 0) {
+        return options_has("every_ms") ? TURN_CALL : TURN_NONE;
     }
 
     char byte;

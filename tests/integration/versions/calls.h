@@ -13,6 +13,9 @@
  *   also_wants=...   the version to ask for in those calls
  *   name=NAME        the `caller` of the picks
  *   every_ms=N       the pause between two calls of calls_wait_for_turn
+ *   actor=ID         all calls go to this actor
+ *   timeout_ms=N     how long a call waits for its answer; the default is 30 s
+ *   cut_off_from=ID  no call reaches a silo whose id begins so
  *   without_id       the picks have no actor id
  *   without_retry    a refused call is lost
  *   without_silence  the program does not tell the library of silos that give no answer */

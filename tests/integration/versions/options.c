@@ -1,5 +1,6 @@
 #include "options.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static char **arguments;
@@ -18,6 +19,14 @@ const char *options_text(const char *name)
         }
     }
     return NULL;
+}
+
+int options_number(const char *name, int fallback)
+{
+    if (!options_has(name)) {
+        return fallback;
+    }
+    return (int)strtol(options_text(name), NULL, 10);
 }
 
 bool options_has(const char *name)

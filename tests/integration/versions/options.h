@@ -10,6 +10,9 @@ void options_init(char **argv);
 /* The value of an option. NULL: the command line does not have it. */
 const char *options_text(const char *name);
 
+/* The value of an option as a number, or the fallback if the command line does not have it. */
+int options_number(const char *name, int fallback);
+
 /* Whether the command line has the option, whatever its value is. */
 bool options_has(const char *name);
 

@@ -6,6 +6,8 @@
  *   uncounted                         the silo reports no calls to the tracker
  *   address=ADDRESS                   the silo registers this address, although it listens on 127.0.0.1
  *   fault_file=FILE                   each call fails while this file exists
+ *   hang_file=FILE                    the silo answers and reports no call while this file exists
+ *   bad_actor=ID                      each call of this actor fails
  *   announces                         the silo finds each type that it calls, once at its start
  *   relays                            the silo treats a call from another silo like a call from outside
  *
@@ -92,6 +94,11 @@ static void *run_actors(void *unused)
 
 /* ---- calls */
 
+static bool names_existing_file(const char *option)
+{
+    return options_has(option) && access(options_text(option), F_OK) == 0;
+}
+
 static struct answer answer_to(const struct call *call)
 {
     struct answer inner = {"ok"};
@@ -102,7 +109,8 @@ static struct answer answer_to(const struct call *call)
         return inner;
     }
 
-    const bool has_fault = options_has("fault_file") && access(options_text("fault_file"), F_OK) == 0;
+    const bool is_bad_actor = options_has("bad_actor") && strcmp(call->actor_id, options_text("bad_actor")) == 0;
+    const bool has_fault = is_bad_actor || names_existing_file("fault_file");
     const char *verdict = has_fault || calls_answer_is(&inner, "bad") ? "bad" : "ok";
     const char *inner_silos = inner.text + strcspn(inner.text, " ");
     struct answer answer;
@@ -112,6 +120,10 @@ static struct answer answer_to(const struct call *call)
 
 static void serve_call(const struct call *call, struct reply *reply)
 {
+    if (names_existing_file("hang_file")) {
+        return;
+    }
+
     const char *type = options_text("hosts");
     if (options_has("homes")) {
         reply->answer = answer_to(call);

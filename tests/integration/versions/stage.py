@@ -65,8 +65,8 @@ class Story(redis_harness.TestCase):
 
         flags = self.tokens.tracker_flags
         if self.on_redis:
-            url = self.use(redis_harness.RedisServer()).url
-            self.tracker, self.operators_tracker = (self.replica(url, *flags, long_leases=False) for _ in range(2))
+            self.redis = self.use(redis_harness.RedisServer())
+            self.tracker, self.operators_tracker = (self.replica(self.redis.url, *flags, long_leases=False) for _ in range(2))
         else:
             self.tracker = self.operators_tracker = self.serve(*flags, store=self.sqlite(), long_leases=False)
 

@@ -1,0 +1,225 @@
+"""The table of incidents and of their harmless look-alikes. test_incidents.py judges each row.
+
+A scene's function sets the service up, and causes the incident. The judge begins to watch when the function returns.
+"""
+
+import enum
+import re
+import signal
+import time
+from dataclasses import dataclass
+from typing import Callable
+
+from imports import until
+
+# A silo learns the standing of its build from the answer to a heartbeat.
+TWO_HEARTBEATS_S = 10
+
+
+class Loss(enum.Enum):
+    """What the callers see if no operator acts."""
+
+    NONE = "no call fails"
+    BRIEF = "calls fail for less than a minute"
+    LASTING = "calls fail for a minute or longer"
+
+
+@dataclass
+class Incident:
+    play: Callable
+    loss: Loss
+    cause: str = ""  # the severity, kind and subject of the problem that names the cause
+    follow_text: Callable | None = None  # does what the problem's text advises, if the problem has no command
+    needs_redis: bool = False
+
+
+@dataclass
+class LookAlike:
+    play: Callable
+    loss: Loss
+    may_raise: str = ""  # the kind of a critical problem that is true
+    needs_redis: bool = False
+
+
+# --- incidents
+
+
+def one_silo_fails(stage):
+    stage.run_service()
+    stage.switch("a-1", "fails").touch()
+
+
+def one_silo_with_homes_fails(stage):
+    stage.run_service(homes=True)
+    stage.switch("a-1", "fails").touch()
+
+
+def one_silo_hangs(stage):
+    stage.run_service()
+    stage.switch("a-1", "hangs").touch()
+
+
+def the_first_build_has_a_wrong_address(stage):
+    stage.deploy("a", address="127.0.0.2")
+    stage.add_two_callers()
+
+
+def the_only_caller_meets_a_wrong_address(stage):
+    stage.deploy("a", address="127.0.0.2")
+    stage.add_caller()
+
+
+def restart_with_the_right_address(stage, text):
+    stage.assertRegex(text, r"127\.0\.0\.2.*restart the silos")
+    stage.retire("a")
+    stage.deploy("a")
+
+
+def release_the_right_address(stage, text):
+    stage.assertRegex(text, r"127\.0\.0\.2.*release")
+    stage.qvtctl("policy", "update", "orders", "--steps=25%:5s,100%:5s")
+    stage.release("orders", "b")
+
+
+def outdate_a_backup(stage):
+    """After the backup, b replaces a, and c is rolled back. The silo of c still runs."""
+    stage.deploy("a")
+    stage.until_listed("a", "PROVEN +current")
+    stage.qvtctl("snapshot", "save", str(stage.backup))
+
+    stage.accept("b")
+    stage.retire("a")
+    stage.reject("c")
+    time.sleep(TWO_HEARTBEATS_S)
+    stage.add_two_callers()
+
+
+def the_store_is_lost(stage):
+    outdate_a_backup(stage)
+    stage.lose_store()
+
+
+def run_the_quoted_command(stage, text):
+    command, = re.findall(r"qvtctl [^`]+", text)
+    stage.paste_from_status(command)
+
+
+def the_restore_comes_before_the_silos(stage):
+    outdate_a_backup(stage)
+    stage.suspend("b")
+    stage.suspend("c")
+    until(stage.count_failed_calls, what="a call of a suspended silo")
+
+    stage.lose_store()
+    stage.qvtctl("snapshot", "restore", str(stage.backup))
+    stage.wake("c")
+    stage.wake("b")
+
+
+def a_machine_wakes_after_four_releases(stage):
+    stage.deploy("a")
+    stage.until_listed("a", "PROVEN +current")
+    stage.accept("b")
+    stage.suspend("a")
+    until(lambda: all(stage.get(f"silos/{silo.name}")["silo"]["status"] == "SILO_STATUS_DEAD"
+                      for silo in stage.silos_of("orders-a-")), what="the end of the leases")
+
+    for old, new in ("bc", "cd", "de"):
+        stage.accept(new)
+        stage.retire(old)
+
+    stage.wrong_builds.add("a")
+    stage.add_two_callers()
+    stage.wake("a")
+
+
+def a_silo_stops_while_the_trackers_are_down(stage):
+    stage.run_service()
+    stage.kill_trackers()
+    stage.silos["orders-a-1"].stop()
+    stage.start_trackers()
+
+
+def a_silo_stops_while_the_trackers_hang(stage):
+    stage.run_service()
+    stage.signal_trackers(signal.SIGSTOP)
+    stage.silos["orders-a-1"].stop()
+    stage.signal_trackers(signal.SIGCONT)
+
+
+# --- look-alikes
+
+
+def all_silos_share_an_outage(stage):
+    stage.run_service()
+    for silo in ("a-1", "a-2", "a-3"):
+        stage.switch(silo, "fails").touch()
+
+
+def a_quiet_service_fails_a_few_calls(stage):
+    stage.deploy("a")
+    stage.switch("a-1", "fails").touch()
+    stage.add_caller(every_ms=1500)
+
+
+def the_callers_pause(stage):
+    stage.deploy("a")
+    stage.add_two_callers(every_ms=None)
+
+
+def a_canary_fails(stage):
+    stage.run_service()
+    stage.switch("b-1", "fails").touch()
+    stage.deploy("b", count=1)
+
+
+def one_busy_actor_always_fails(stage):
+    stage.run_service(bad_actor="poisoned")
+    stage.add_caller(actor="poisoned")
+
+
+def one_caller_is_cut_off_from_one_silo(stage):
+    stage.run_service()
+    stage.add_caller(cut_off_from="orders-a-1", without_retry=True)
+
+
+def one_caller_is_cut_off_from_all_silos(stage):
+    stage.run_service()
+    stage.add_caller(cut_off_from="orders-")
+
+
+def the_trackers_restart(stage):
+    stage.run_service()
+    stage.kill_trackers()
+    stage.start_trackers()
+
+
+def the_trackers_refill_a_flushed_redis(stage):
+    stage.run_service()
+    stage.assertEqual("OK", stage.redis.cli("FLUSHALL"))
+
+
+SCENES = [
+    Incident(one_silo_fails, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
+    Incident(one_silo_with_homes_fails, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
+    Incident(one_silo_hangs, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
+    Incident(the_first_build_has_a_wrong_address, Loss.LASTING, "CRITICAL CURRENT_BUILD_UNREACHED orders",
+             follow_text=release_the_right_address),
+    Incident(the_only_caller_meets_a_wrong_address, Loss.LASTING, "WARNING CURRENT_BUILD_UNREACHED orders",
+             follow_text=restart_with_the_right_address),
+    Incident(the_store_is_lost, Loss.LASTING, "WARNING STORE_LOST default", follow_text=run_the_quoted_command),
+    Incident(the_restore_comes_before_the_silos, Loss.BRIEF),
+    Incident(a_machine_wakes_after_four_releases, Loss.NONE),
+    Incident(a_silo_stops_while_the_trackers_are_down, Loss.NONE),
+    Incident(a_silo_stops_while_the_trackers_hang, Loss.NONE),
+
+    LookAlike(all_silos_share_an_outage, Loss.LASTING, may_raise="CURRENT_BUILD_FAILS"),
+    LookAlike(a_quiet_service_fails_a_few_calls, Loss.LASTING),
+    LookAlike(the_callers_pause, Loss.NONE),
+    LookAlike(a_canary_fails, Loss.BRIEF),
+    LookAlike(one_busy_actor_always_fails, Loss.LASTING),
+    LookAlike(one_caller_is_cut_off_from_one_silo, Loss.LASTING),
+    LookAlike(one_caller_is_cut_off_from_all_silos, Loss.LASTING),
+    LookAlike(the_trackers_restart, Loss.NONE),
+    LookAlike(the_trackers_refill_a_flushed_redis, Loss.NONE, needs_redis=True),
+]
