@@ -9,7 +9,7 @@
  * do not retry on another silo, drain the silo first.
  *
  * A silo without homes stays ACTIVE until a tracker knows of its stop, because callers pick it until then. It waits at
- * most 3 s if deactivate or on_progress is set, and otherwise 15 s, but never more than half of deadline_ms.
+ * most 3 s, and never more than half of deadline_ms.
  *
  * If somebody else drains the silo, for example with `qvtctl silo drain`, the library deactivates every actor too, once
  * no caller should call the silo any more. The silo then tells the tracker that it is empty, and stays registered:

@@ -51,19 +51,17 @@ class UnheardStop(harness.TestCase):
         self.server.process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.server.process.send_signal, signal.SIGCONT)
 
-    def test_a_silo_with_nothing_to_save_serves_on_until_a_second_signal(self):
+    def test_a_silo_serves_on_while_it_waits_for_a_tracker(self):
         silo = self.start_silo("only")
         self.start("caller", "orders_caller")
         self.until_printed("caller", "served by only", times=100)
 
         self.hang_tracker()
         silo.terminate()
+        time.sleep(0.5)  # the silo has seen the signal
+        served = self.output("caller").count("served by only")
         self.until_printed("only", "silo ends without a tracker")
-        self.until_printed("caller", "served by only", times=self.output("caller").count("served by only") + 50)
-        self.assertNotIn(": lost:", self.output("caller"))
-
-        silo.terminate()
-        self.assertEqual(0, silo.wait(timeout=6))
+        self.assertGreater(self.output("caller").count("served by only"), served)
 
     def test_a_silo_saves_its_actors_before_docker_kills_it(self):
         silo = self.start_silo("saver", "example_silo", "9000")

@@ -12,6 +12,9 @@
 
 enum { ACTORS = 1000, ANSWER_TIMEOUT_MS = 30000, RETRIES = 50, RETRY_PAUSE_MS = 100, IDLE_TURN_MS = 100 };
 
+/* As in examples/orders/caller.c, a silo that has refused a call for a second counts as silent. */
+enum { REFUSALS_AS_SILENCE = 10 };
+
 bool calls_answer_is(const struct answer *answer, const char *word)
 {
     return strncmp(answer->text, word, strlen(word)) == 0;
@@ -49,18 +52,20 @@ static int exchange(int link, const qvt_found_silo *silo, const struct call *cal
     return recv(link, answer->text, sizeof answer->text - 1, 0) < 0 ? errno : 0;
 }
 
-static struct answer call_silo(qvt_client *client, const qvt_found_silo *silo, const struct call *call)
+static struct answer call_silo(qvt_client *client, const qvt_found_silo *silo, const struct call *call, int attempt)
 {
     struct answer answer = {""};
     const int link = socket(AF_INET, SOCK_DGRAM, 0);
     const int error = exchange(link, silo, call, &answer);
     close(link);
-    if (error == 0) {
-        return answer;
+
+    const bool keeps_refusing = calls_answer_is(&answer, "refused") && attempt % REFUSALS_AS_SILENCE == 0;
+    if ((error != 0 || keeps_refusing) && !options_has("without_silence")) {
+        qvt_client_note_silence(client, silo->incarnation);
     }
 
-    if (!options_has("without_silence")) {
-        qvt_client_note_silence(client, silo->incarnation);
+    if (error == 0) {
+        return answer;
     }
     return error == ECONNREFUSED ? (struct answer){"refused"} : lost("NO_ANSWER");
 }
@@ -92,7 +97,7 @@ void calls_announce(qvt_client *client)
     }
 }
 
-static struct answer pick_and_call(qvt_client *client, unsigned type_index, const struct call *call)
+static struct answer pick_and_call(qvt_client *client, unsigned type_index, const struct call *call, int attempt)
 {
     qvt_find_request request = request_for(type_index);
     request.actor_id = options_has("without_id") ? NULL : call->actor_id;
@@ -109,7 +114,7 @@ static struct answer pick_and_call(qvt_client *client, unsigned type_index, cons
 
     struct answer answer;
     if (qvt_find_result_count(picked) > 0) {
-        answer = call_silo(client, qvt_find_result_silo(picked, 0), call);
+        answer = call_silo(client, qvt_find_result_silo(picked, 0), call, attempt);
     } else {
         answer = lost(qvt_empty_reason_name(qvt_find_result_empty_reason(picked)));
     }
@@ -127,11 +132,11 @@ struct answer calls_make(qvt_client *client, bool is_from_silo)
         snprintf(call.actor_id, sizeof call.actor_id, "%s", options_text("actor"));
     }
 
-    struct answer answer = pick_and_call(client, type_index, &call);
-    for (int left = options_has("without_retry") ? 0 : RETRIES; left > 0 && calls_answer_is(&answer, "refused");
-         left--) {
+    const int attempts = options_has("without_retry") ? 1 : 1 + RETRIES;
+    struct answer answer = pick_and_call(client, type_index, &call, 1);
+    for (int attempt = 2; attempt <= attempts && calls_answer_is(&answer, "refused"); attempt++) {
         poll(NULL, 0, RETRY_PAUSE_MS);
-        answer = pick_and_call(client, type_index, &call);
+        answer = pick_and_call(client, type_index, &call, attempt);
     }
     return calls_answer_is(&answer, "refused") ? lost("REFUSED") : answer;
 }

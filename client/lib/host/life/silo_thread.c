@@ -124,9 +124,6 @@ static bool await_predecessor(struct qvt_silo *silo)
  * exit without qvt_silo_free, and a silo that has not unregistered counts as crashed. */
 #define UNHEARD_STOP_MS 15000u
 
-/* If the silo has served for all of that time, it still tries so long to unregister. */
-#define LAST_ATTEMPT_MS 250u
-
 /* A call's timer may fire a little early. With this margin, a silo that has used up its time always counts as late. */
 #define TIMER_MARGIN_MS 10u
 
@@ -632,35 +629,19 @@ static bool is_picked_until_heard(const qvt_silo *silo)
            !atomic_load(&silo->is_superseded) && !atomic_load(&silo->is_hurried);
 }
 
-/* An application may also save its state when on_progress reports DRAINING. */
-static bool may_have_to_save(const qvt_silo *silo)
-{
-    return silo->options.deactivate != NULL || silo->options.on_progress != NULL;
-}
-
-/* Announces the drain, and returns true if no tracker has answered. */
-static bool announce_drain_in_vain(qvt_silo *silo, uint32_t timeout_ms)
-{
-    return announce(silo, QVT_PHASE_DRAINING, timeout_ms) && !await_answer(silo, false) &&
-           is_unanswered(atomic_load(&silo->answered));
-}
-
 /* Keeps the silo ACTIVE while it announces its drain, because callers would repeat a refused call at the same silo.
  * This takes at most half of the time for leaving. Returns how long the silo has waited in vain, or 0 if a tracker has
  * answered. */
 static uint32_t serve_until_heard(qvt_silo *silo)
 {
-    const uint32_t longest_ms = min_u32(UNHEARD_STOP_MS, max_u32(silo->options.deadline_ms / 2, 1));
-    const uint32_t patience_ms = min_u32(PATIENCE_MS, longest_ms);
-    if (!announce_drain_in_vain(silo, patience_ms)) {
+    const uint32_t patience_ms = min_u32(PATIENCE_MS, max_u32(silo->options.deadline_ms / 2, 1));
+    const bool has_failed = announce(silo, QVT_PHASE_DRAINING, patience_ms) && !await_answer(silo, false);
+    if (!has_failed || !is_unanswered(atomic_load(&silo->answered))) {
         return 0;
     }
 
     log_end_without_tracker(silo->client, silo->copy->options.silo_id);
-    if (may_have_to_save(silo) || patience_ms == longest_ms) {
-        return patience_ms;
-    }
-    return announce_drain_in_vain(silo, longest_ms - patience_ms) ? longest_ms : 0;
+    return patience_ms;
 }
 
 /* Enters the phase DRAINING at once, announces it, and lets the homed slots move away. */
@@ -688,7 +669,7 @@ static bool unregister_silo(qvt_silo *silo, bool is_empty, uint32_t unheard_ms)
 {
     uint32_t timeout_ms = ATTEMPT_MS;
     if (unheard_ms > 0) {
-        timeout_ms = max_u32(UNHEARD_STOP_MS - unheard_ms, LAST_ATTEMPT_MS);
+        timeout_ms = UNHEARD_STOP_MS - unheard_ms;
     } else if (is_empty && announces_leaving(silo)) {
         (void)announce_and_wait(silo, QVT_PHASE_SHUTTING_DOWN, ATTEMPT_MS);
     }
