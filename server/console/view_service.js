@@ -33,7 +33,8 @@ function buildsCard(service, hasOpenRollout) {
   const { name, builds, record } = service;
   const hasSkip = problems().some(({ kind, subject }) => kind === 'PROBLEM_KIND_SKIP_ORDERED' && subject === name);
   const isCalled = hasCalls(callsOf(service.silos));
-  const rows = builds.map(build => [
+  const runningFirst = builds.toSorted((a, b) => Number(b.silos.length > 0) - Number(a.silos.length > 0));
+  const rows = (builds.length > FEW ? runningFirst : builds).map(build => [
     row(chip(build.colour, build.name), build.standing && badge(build.standing)), ...record ? [shareMeter(build.basisPoints)] : [],
     h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
     ...isCalled ? [build.silos.length > 0 && showCalls(callsOf(build.silos))] : [],
