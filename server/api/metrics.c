@@ -222,7 +222,7 @@ qvt_status caller_metrics_read(struct caller_troubles *out, const struct api *ap
 {
     const struct cluster *cluster = api->clusters[index];
     struct demand *demand = controller_demand(cluster->controller);
-    return versions_count_troubles(out, replica_mirror(cluster->replica), demand, demand_now_us(demand));
+    return versions_count_troubles(out, replica_view(cluster->replica), demand, demand_now_us(demand));
 }
 
 const struct traffic *traffic_metrics_read(const struct api *api, size_t index, const char **cluster)

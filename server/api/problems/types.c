@@ -179,11 +179,12 @@ static void report_unserved_callers(struct problems *problems, struct demand *de
                  versions_reason_name(troubles->last_reason), living);
 }
 
+/* Callers get their silos from the view. After a loss of data, it has silos that the mirror still lacks. */
 static void search_callers(struct problems *problems, struct demand *demand)
 {
+    const struct mirror *view = replica_view(problems->cluster->replica);
     struct caller_troubles troubles;
-    encode_record_status(problems->encoder,
-                         versions_count_troubles(&troubles, problems->mirror, demand, demand_now_us(demand)));
+    encode_record_status(problems->encoder, versions_count_troubles(&troubles, view, demand, demand_now_us(demand)));
     if (troubles.last != NULL) {
         report_unserved_callers(problems, demand, &troubles);
     }

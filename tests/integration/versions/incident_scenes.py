@@ -207,7 +207,7 @@ SCENES = [
              follow_text=release_the_right_address),
     Incident(the_only_caller_meets_a_wrong_address, Loss.LASTING, "WARNING CURRENT_BUILD_UNREACHED orders",
              follow_text=restart_with_the_right_address),
-    Incident(the_store_is_lost, Loss.LASTING, "WARNING STORE_LOST default", follow_text=run_the_quoted_command),
+    Incident(the_store_is_lost, Loss.LASTING, "CRITICAL STORE_LOST default", follow_text=run_the_quoted_command),
     Incident(the_restore_comes_before_the_silos, Loss.BRIEF),
     Incident(a_machine_wakes_after_four_releases, Loss.NONE),
     Incident(a_silo_stops_while_the_trackers_are_down, Loss.NONE),
