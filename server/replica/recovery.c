@@ -242,13 +242,18 @@ bool replica_may_lack_silos(const struct replica *replica)
            (replica->beginning.follows_loss && began_within(replica, (int64_t)replica->limits.lease_default_ms * 1000));
 }
 
+/* The replica waits even if it misses no silo. Another tracker may have admitted one, and the store may have lost that
+ * change before this replica read it. */
 bool replica_may_lack_ready_silos(const struct replica *replica)
 {
     const struct replica_put_back *put_back = &replica->put_back;
-    const bool is_recent =
+    const bool has_recent_loss =
+        put_back->store_id_before[0] != '\0' &&
         replica_now_us(replica) - put_back->lost_us < (int64_t)replica->limits.lease_default_ms * 1000;
-    return replica_may_lack_silos(replica) || decisions_are_waiting(&put_back->decisions) ||
-           (put_back->decisions.awaited.table.count > 0 && is_recent);
+    const bool may_have_unnoticed_loss = store_is_shared(replica->store) && has_just_reconnected(replica);
+
+    return has_recent_loss || may_have_unnoticed_loss || replica_may_lack_silos(replica) ||
+           decisions_are_waiting(&put_back->decisions);
 }
 
 bool replica_has_lost_history(const struct replica *replica, const char *store_id)

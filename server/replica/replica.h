@@ -84,8 +84,8 @@ const char *replica_store_refusal(const struct replica *replica);
  * it was emptied. Nobody is told when it ends, so ask again after a moment. */
 bool replica_may_lack_silos(const struct replica *replica);
 
-/* The same for silos that are ready. It is also true if a fail-over has lost one that this replica knew, until that
- * silo is ready again or a lease time has passed. */
+/* The same for silos that are ready. It is also true for a lease time after a fail-over has lost changes. After a new
+ * connection to the store, it is true until other trackers had the time to notice a loss. */
 bool replica_may_lack_ready_silos(const struct replica *replica);
 
 /* Whether the history with this store id was the last one that the store lost. A reset by an operator is no loss. */

@@ -16,7 +16,7 @@ struct pod {
     bool is_deleted; /* its process is leaving */
     bool is_ready;
     bool has_been_ready;
-    bool is_unawaited;  /* a tracker has purged or missed the record that it is ready, for need_judge.c */
+    bool was_purged;    /* a tracker has deleted the record that said it was ready, for need_judge.c */
     int64_t refused_us; /* when it sent the last readiness check that was refused */
     unsigned refusals;  /* of the readiness check, in a row */
     int64_t starts_us;  /* its next process; INT64_MAX: one runs */

@@ -78,7 +78,6 @@ static void fail_over(struct world *world)
 {
     uint64_t before = world->server.primary.head.revision;
     decision_judge_losing(&world->decisions);
-    need_judge_losing(&world->needs);
     world->server.lost_us = world->timeline.now_us;
     server_fail_over(&world->server, world->timeline.now_us);
     world->is_loss_unnoticed |= world->server.primary.head.revision < before;

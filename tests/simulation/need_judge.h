@@ -70,9 +70,6 @@ void need_judge_asked(struct need_judge *judge, const struct ask *ask);
 /* The primary is about to make this change. */
 void need_judge_append(struct need_judge *judge, const struct change *change);
 
-/* The store is about to fail over. */
-void need_judge_losing(struct need_judge *judge);
-
 /* A release stops the build, or undoes its deployment. It relies on a look that it sent at looked_us. */
 void need_judge_lets_go(struct need_judge *judge, const struct team *team, unsigned build, int64_t looked_us);
 

@@ -104,7 +104,16 @@ static void close_log(struct store_log *base)
     free(log);
 }
 
+static struct position rename_head(const struct held_store *held, struct position head)
+{
+    if (held->store_id != NULL) {
+        memcpy(head.store_id, held->store_id, sizeof head.store_id);
+    }
+    return head;
+}
+
 struct pending_load {
+    const struct held_store *held;
     store_on_load on_load;
     void *data;
 };
@@ -117,6 +126,7 @@ static void close_history(void *data, qvt_status status, const struct store_snap
     closed.closed = snapshot->history;
     closed.closed_count = snapshot->history_count;
     closed.history_count = 0;
+    closed.head = rename_head(load->held, snapshot->head);
     load->on_load(load->data, status, &closed, error);
 }
 
@@ -128,7 +138,7 @@ static void load(struct store_log *base, store_on_load on_load, void *data)
         static const struct store_snapshot nothing = {.head = {.revision = 0}};
         on_load(data, QVT_OK, &nothing, NULL);
     } else if (as_held(base)->held->has_failed_over) {
-        store_load(as_held(base)->inner, close_history, &(struct pending_load){on_load, data});
+        store_load(as_held(base)->inner, close_history, &(struct pending_load){as_held(base)->held, on_load, data});
     } else {
         store_load(as_held(base)->inner, on_load, data);
     }
@@ -182,6 +192,19 @@ void held_store_release(struct held_store *held, enum held_fate fate)
     }
 }
 
+struct pending_head {
+    const struct held_store *held;
+    store_on_head on_head;
+    void *data;
+};
+
+static void pass_head(void *data, qvt_status status, const struct position *head)
+{
+    const struct pending_head *pending = data;
+    const struct position renamed = rename_head(pending->held, *head);
+    pending->on_head(pending->data, status, &renamed);
+}
+
 static void head(struct store_log *base, store_on_head on_head, void *data)
 {
     static const struct position none = {.revision = 0};
@@ -190,7 +213,7 @@ static void head(struct store_log *base, store_on_head on_head, void *data)
     if (log->held->emptied) {
         on_head(data, QVT_OK, &none);
     } else {
-        store_head(log->inner, on_head, data);
+        store_head(log->inner, pass_head, &(struct pending_head){log->held, on_head, data});
     }
 }
 

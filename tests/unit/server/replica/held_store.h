@@ -15,6 +15,7 @@ struct held_store {
     bool loads_fail;
     bool emptied;         /* says that it has no head and no records */
     bool has_failed_over; /* shows all changes as those of a closed history */
+    const char *store_id; /* with has_failed_over: the id of the head; NULL: that of the inner store */
     unsigned appends;     /* asked so far */
     unsigned heads;       /* likewise */
     size_t last_change_count;

@@ -3,6 +3,7 @@
 
 #include "server/control/drains/drain.h"
 #include "server/replica/head_check.h"
+#include "server/replica/replica_state.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/held_store.h"
 #include "tests/unit/server/replica/world.h"
@@ -322,6 +323,52 @@ static void steps_wait_during_and_after_a_silence_of_the_store(void)
     scene_end(&scene);
 }
 
+/* The replica has run for some seconds on a store that has lost nothing. */
+static void scene_keep(struct scene *scene)
+{
+    world_init(&scene->lost);
+    world_init(&scene->anew);
+    set_mode(&scene->lost, COMPATIBILITY_MODE_PATCH);
+    scene->replica = open_shared(&scene->held, &scene->lost);
+
+    turn_for_2_s(scene);
+    turn_for_2_s(scene);
+    CU_ASSERT_FALSE(replica_may_lack_ready_silos(scene->replica));
+}
+
+/* Another tracker may have admitted a pod that this replica has never read of. */
+static void admissions_wait_for_a_lease_after_a_fail_over_even_if_no_known_silo_is_lost(void)
+{
+    struct scene scene;
+    scene_keep(&scene);
+
+    scene.held.has_failed_over = true;
+    scene.held.store_id = "0123456789abcdef0123456789abcdef";
+    for (uint32_t waited_ms = 2000; waited_ms < scene.lost.limits.lease_default_ms; waited_ms += 2000) {
+        turn_for_2_s(&scene);
+        CU_ASSERT_FALSE(replica_may_lack_silos(scene.replica));
+        CU_ASSERT_TRUE(replica_may_lack_ready_silos(scene.replica));
+    }
+
+    turn_for_2_s(&scene);
+    CU_ASSERT_FALSE(replica_may_lack_ready_silos(scene.replica));
+    scene_end(&scene);
+}
+
+static void admissions_wait_after_a_new_connection_until_others_could_notice_a_loss(void)
+{
+    struct scene scene;
+    scene_keep(&scene);
+
+    scene.replica->log->connected_us = scene.lost.clock.monotonic_us;
+    turn_for_2_s(&scene);
+    CU_ASSERT_TRUE(replica_may_lack_ready_silos(scene.replica));
+
+    turn_for_2_s(&scene);
+    CU_ASSERT_FALSE(replica_may_lack_ready_silos(scene.replica));
+    scene_end(&scene);
+}
+
 static void see_no_callers(void *data, struct acks_state *out)
 {
     (void)data;
@@ -394,6 +441,8 @@ SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_is_restored),
            SUITE_CASE(a_replica_that_starts_after_a_loss_waits_for_silos),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
            SUITE_CASE(steps_wait_until_all_trackers_had_time_to_restore_decisions),
+           SUITE_CASE(admissions_wait_for_a_lease_after_a_fail_over_even_if_no_known_silo_is_lost),
+           SUITE_CASE(admissions_wait_after_a_new_connection_until_others_could_notice_a_loss),
            SUITE_CASE(drains_wait_until_all_trackers_had_time_to_publish_their_callers),
            SUITE_CASE(a_tracker_publishes_its_callers_at_once_after_a_load),
            SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
