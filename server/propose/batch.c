@@ -85,6 +85,12 @@ void batch_set_loaded_at(struct batch *batch, int64_t loaded_at_us)
     batch->loaded_at_us = loaded_at_us;
 }
 
+void batch_set_unheard_check(struct batch *batch, batch_is_unheard is_unheard, const void *data)
+{
+    batch->is_unheard = is_unheard;
+    batch->is_unheard_data = data;
+}
+
 void overlays_free(struct overlay *overlays)
 {
     while (overlays != NULL) {

@@ -48,6 +48,10 @@ struct batch {
     int64_t loaded_at_us;      /* wall clock: when this tracker first loaded the cluster */
     int64_t began_empty_us;    /* as for batch_set_began_empty */
 
+    /* From batch_set_unheard_check. */
+    batch_is_unheard is_unheard; /* NULL: every silo was heard */
+    const void *is_unheard_data;
+
     /* Working memory for drafts. */
     struct buf scratch;  /* a record's value while it is encoded */
     struct arena memory; /* messages and texts */

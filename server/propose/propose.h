@@ -32,6 +32,10 @@ void batch_set_loaded_at(struct batch *batch, int64_t loaded_at_us);
  * were lost. 0: no silo can show that. */
 void batch_set_began_empty(struct batch *batch, int64_t began_empty_us);
 
+/* Lets the batch ask whether no tracker has heard a silo since the trackers were down. */
+typedef bool (*batch_is_unheard)(const void *data, const struct mirror_silo *silo);
+void batch_set_unheard_check(struct batch *batch, batch_is_unheard is_unheard, const void *data);
+
 /* Call it while holders that the mirror has lost may still have leases. CreateCluster then ends no hold. */
 void batch_set_had_holders(struct batch *batch);
 

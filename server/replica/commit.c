@@ -620,6 +620,11 @@ static bool prepares_deletion(struct replica *replica)
     return true;
 }
 
+static bool is_unheard(const void *replica, const struct mirror_silo *silo)
+{
+    return replica_is_unheard_since_outage(replica, silo);
+}
+
 /* Makes an empty batch on top of the mirror. NO_MEMORY. */
 static qvt_status begin_batch(struct replica *replica)
 {
@@ -644,6 +649,7 @@ static qvt_status begin_batch(struct replica *replica)
     const int64_t loaded_for_us = replica_now_us(replica) - replica->loaded_us;
     batch_set_loaded_at(replica->batch, store_wall_us(replica->store) - loaded_for_us);
     batch_set_began_empty(replica->batch, replica_began_empty_us(replica));
+    batch_set_unheard_check(replica->batch, is_unheard, replica);
     return QVT_OK;
 }
 

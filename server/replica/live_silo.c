@@ -231,17 +231,48 @@ struct live_silo *replica_find_living(const struct replica *replica, uint64_t in
     return live != NULL && replica_find_silo(replica, live) != NULL ? live : NULL;
 }
 
+/* Reads when the store last renewed or restarted the lease. False: the lease is over, or was not looked up yet. */
+static bool read_last_renewal(const struct replica *replica, const struct live_silo *live, int64_t *out_us)
+{
+    const uint32_t remaining_ms = store_lease_remaining_ms(replica->log, live->incarnation);
+    if (remaining_ms == 0 || remaining_ms > live->ttl_ms) {
+        return false;
+    }
+
+    *out_us = replica_now_us(replica) - ((int64_t)live->ttl_ms - remaining_ms) * 1000;
+    return true;
+}
+
 void replica_refresh(struct replica *replica, struct live_silo *live)
 {
     if (!live->assumed && !store_is_shared(replica->store)) {
         return; /* every renewal came here */
     }
 
-    uint32_t remaining_ms = store_lease_remaining_ms(replica->log, live->incarnation);
-    if (remaining_ms > 0 && remaining_ms <= live->ttl_ms) {
-        int64_t ago_us = ((int64_t)live->ttl_ms - remaining_ms) * 1000;
-        live_silo_learn(&replica->live_silos, live, replica_now_us(replica) - ago_us);
+    int64_t renewal_us;
+    if (read_last_renewal(replica, live, &renewal_us)) {
+        live_silo_learn(&replica->live_silos, live, renewal_us);
     }
+}
+
+/* Times of a shared store are converted to the replica's clock. A busy machine makes the result inexact. */
+#define STORE_TIME_ERROR_US INT64_C(500000)
+
+bool replica_is_unheard_since_outage(const struct replica *replica, const struct mirror_silo *silo)
+{
+    const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
+    if (live == NULL || live->heard_wall_us != 0) {
+        return false;
+    }
+
+    int64_t renewal_us = live->heard_us;
+    if (!read_last_renewal(replica, live, &renewal_us) && live->assumed) {
+        return true;
+    }
+
+    /* The store restarts all leases after an outage. A later renewal shows that another tracker has heard the silo. */
+    const int64_t restart_us = store_renewed_us(replica->log);
+    return restart_us != 0 && renewal_us < restart_us + STORE_TIME_ERROR_US;
 }
 
 /* ---- following changes ---- */

@@ -134,6 +134,9 @@ void replica_record_heartbeat(struct replica *replica, const struct mirror_silo 
 /* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
 void replica_assume_heard(struct replica *replica);
 
+/* Whether the trackers were down, and none is known to have heard the silo since. */
+bool replica_is_unheard_since_outage(const struct replica *replica, const struct mirror_silo *silo);
+
 /* The record of the silo's incarnation; NULL: superseded, gone, or DEAD. */
 const struct mirror_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
 

@@ -262,6 +262,7 @@ class RestartOfDocker(unittest.TestCase):
         shop.build("2")
         shop.release()
         self.assertEqual("2", shop.upload())
+        self.assertNotIn("crash", shop.shell("./qvtctl status"))
 
 
 if __name__ == "__main__":

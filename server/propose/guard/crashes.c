@@ -4,7 +4,8 @@
  * once, and a restart of the trackers forgets none.
  *
  * An orderly end of a process is no crash. But if the process ended by itself and the silo comes back under its id, the
- * change that registers it counts a crash in the open rollouts. */
+ * change that registers it counts a crash in the open rollouts. The same holds if the process ended while the trackers
+ * were down, because nobody knows how it ended. */
 #include "server/propose/guard/crashes.h"
 
 #include "base/check.h"
@@ -249,6 +250,14 @@ static qvt_status count_crash_for_type(struct draft *draft, struct crashed_rollo
     return add_crash(draft, crashes, silo, crash);
 }
 
+/* Whether the silo is back, and its last process may have found no tracker to unregister at. A restart of Docker or of
+ * the machine stops trackers and silos at once. */
+static bool is_back_after_outage(const struct batch *batch, const struct mirror_silo *before,
+                                 const struct mirror_silo *now)
+{
+    return silo_lives(now) && batch->is_unheard != NULL && batch->is_unheard(batch->is_unheard_data, before);
+}
+
 /* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
 static qvt_status set_crashed_at(struct draft *draft, size_t index)
 {
@@ -282,7 +291,7 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
             continue;
         }
 
-        if (is_crash) {
+        if (is_crash && !is_back_after_outage(draft->batch, before, now)) {
             QVT_TRY(set_crashed_at(draft, i));
         }
 

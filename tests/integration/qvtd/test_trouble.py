@@ -88,6 +88,24 @@ class Trouble(harness.TestCase):
         self.assertEqual(reported["crashedAt"], record()["crashedAt"])
         self.assertRegex(self.ctl("silo", "get", "a"), f"last crash +{reported['crashedAt'][:19]}")
 
+    def test_a_silo_that_stops_and_returns_with_the_tracker_has_not_crashed(self):
+        self.server = self.serve(store=self.sqlite())
+        for silo_id in "rebooted", "heard", "twice", "reported":
+            self.register(silo_id, instanceId=instance())
+        self.register("gone", leaseTtl="2s")
+        self.server.stop()
+        self.server.start()
+
+        self.ok("POST", "silos/heard/heartbeat", "{}")
+        self.ok("DELETE", "silos/reported?crashed=true")
+        for silo_id in "rebooted", "heard", "twice", "twice":
+            self.register(silo_id, instanceId=instance())
+        harness.until(lambda: "deadSince" in self.ok("GET", "silos/gone")["silo"], what="the expiry")
+
+        problems = self.ok("GET", "status")["problems"]
+        self.assertCountEqual(["heard", "twice", "reported", "gone"],
+                              [each["subject"] for each in problems if each["kind"] == "PROBLEM_KIND_SILO_CRASHED"])
+
     def test_restarts_contest_nothing(self):
         for _ in range(5):
             last = self.register("a", instanceId=instance())

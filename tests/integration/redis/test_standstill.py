@@ -2,6 +2,8 @@
 """Trackers on one Redis that stand still. Those that run meanwhile know who is alive; if none runs, that time counts for
 nobody."""
 
+import base64
+import os
 import signal
 import subprocess
 import time
@@ -31,7 +33,8 @@ class StandStill(redis_harness.TestCase):
             self.fail(f"{error}; Redis is in state {redis}; the status is {server.curl('GET', '/v1/status')}")
 
     def register(self, server, lease_s=LEASE_S):
-        silo = {"siloId": "s1", "address": "10.0.0.1", "port": 1, "leaseTtl": f"{lease_s}s"}
+        silo = {"siloId": "s1", "address": "10.0.0.1", "port": 1, "leaseTtl": f"{lease_s}s",
+                "instanceId": base64.b64encode(os.urandom(16)).decode()}
         self.assertEqual(200, server.curl("POST", "/v1/silos", {"silo": silo}).status)
 
     def stop_for(self, server, seconds, meanwhile):
@@ -90,6 +93,25 @@ class StandStill(redis_harness.TestCase):
             until(lambda: "leases began anew" in server.log())
             # If a busy machine stops the tracker for a while, leases begin anew once more, and need another heartbeat.
             until(lambda: server.curl("POST", "/v1/silos/s1/heartbeat", "{}").status == 200 and self.pause(server) is None)
+
+    def test_a_restarted_silo_has_crashed_only_if_some_tracker_could_hear_its_stop(self):
+        def restart_is_a_crash(server):
+            until(lambda: server.curl("GET", "/v1/silos/s1").json.get("silo", {}).get("leaseRemainingMs"),
+                  what="the look at the lease")
+            self.register(server, lease_s=600)
+            return "crashedAt" in server.curl("GET", "/v1/silos/s1").json["silo"]
+
+        with harness.Server(store=self.redis.url) as server:
+            self.register(server, lease_s=600)
+        time.sleep(TICK_LIMIT_S + 0.1)
+
+        with harness.Server(store=self.redis.url) as first:
+            self.assertFalse(restart_is_a_crash(first))
+
+            time.sleep(1)  # a tracker cannot tell an earlier heartbeat from the restart of all leases
+            self.assertEqual(200, first.curl("POST", "/v1/silos/s1/heartbeat", "{}").status)
+            with harness.Server(store=self.redis.url) as second:
+                self.assertTrue(restart_is_a_crash(second))
 
 
 if __name__ == "__main__":
