@@ -18,6 +18,8 @@ spec:
         - name: qvtd
           image: qvt
           args:
+            - --grpc-listen=[::]:7070 # takes IPv6 and IPv4, and also works on a node without IPv6
+            - --http-listen=[::]:7080
             - --store=redis://qvt:@redis:6379
             - --redis-password-file=/etc/qvt/redis/password
             - --tls-cert=/etc/qvt/tls/tls.crt

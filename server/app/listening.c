@@ -10,11 +10,26 @@
 
 #include "rpc/net/address.h"
 
+static bool kernel_lacks_ipv6(void)
+{
+    const int probe = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) {
+        return errno == EAFNOSUPPORT;
+    }
+
+    close(probe);
+    return false;
+}
+
 void listening_address(char out[LISTENING_ADDRESS_MAX], const char *text)
 {
-    bool is_localhost = strncasecmp(text, "localhost:", strlen("localhost:")) == 0;
-    snprintf(out, LISTENING_ADDRESS_MAX, "%s%s", is_localhost ? "127.0.0.1" : "",
-             is_localhost ? strchr(text, ':') : text);
+    if (strncasecmp(text, "localhost:", strlen("localhost:")) == 0) {
+        snprintf(out, LISTENING_ADDRESS_MAX, "127.0.0.1%s", text + strlen("localhost"));
+    } else if (strncmp(text, "[::]:", strlen("[::]:")) == 0 && kernel_lacks_ipv6()) {
+        snprintf(out, LISTENING_ADDRESS_MAX, "0.0.0.0%s", text + strlen("[::]"));
+    } else {
+        snprintf(out, LISTENING_ADDRESS_MAX, "%s", text);
+    }
 }
 
 int listening_hold(char out[LISTENING_ADDRESS_MAX], const char *text)

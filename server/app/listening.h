@@ -9,7 +9,8 @@
 
 enum { LISTENING_ADDRESS_MAX = 256 };
 
-/* Writes the address that the user gave, with 127.0.0.1 for "localhost". A text that is too long is cut. */
+/* Writes the address that the user gave, with 127.0.0.1 for "localhost". If the kernel has no IPv6, [::] becomes
+ * 0.0.0.0. A text that is too long is cut. */
 void listening_address(char out[LISTENING_ADDRESS_MAX], const char *text);
 
 /* Takes the port of the address without listening: clients are refused, and no other process gets it. out is the

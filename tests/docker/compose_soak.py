@@ -1,20 +1,17 @@
 #!/usr/bin/python3
 """The long stories of releases with Compose. `./dev soak compose` runs them on two engines."""
 
-import errno
-import json
 import os
 import re
 import shutil
 import signal
-import socket
 import unittest
 
 import imports  # noqa: F401
 import manual
 from compose_shop import PAGE, Shop
 from harness import until
-from project import COMPOSE, PATIENCE_S, docker, inspect
+from project import COMPOSE, NO_IPV6_FILTER, PATIENCE_S, docker, inspect
 from release_case import NAME, Release, Visitors, WithAgent, volume_at
 
 NETWORKS = r"""
@@ -175,9 +172,7 @@ class Recipe(unittest.TestCase):
         """First the container has no IPv6. Then a filter lets socket() fail as on a kernel without IPv6."""
         shop = self.start_shop(override="services: {qvt-proxy: {sysctls: {net.ipv6.conf.all.disable_ipv6: 1}}}")
 
-        rule = {"names": ["socket"], "args": [{"index": 0, "op": "SCMP_CMP_EQ", "value": socket.AF_INET6}],
-                "action": "SCMP_ACT_ERRNO", "errnoRet": errno.EAFNOSUPPORT}
-        shop.write("filter.json", json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [rule]}))
+        shop.write("filter.json", NO_IPV6_FILTER)
         shop.write("compose.override.yaml", "services: {qvt-proxy: {security_opt: [seccomp=filter.json]}}")
         shop.compose("up -d qvt-proxy")
         self.assertIn("family not supported",

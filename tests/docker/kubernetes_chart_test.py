@@ -104,6 +104,13 @@ class Files(unittest.TestCase):
             workload = render({"store": "redis", "redis": {"url": url}})["Deployment"]
             self.assertIn(f"--store={url}", container_of(workload)["args"])
 
+    def test_pods_listen_on_both_families_unless_a_setting_chooses_ipv4(self):
+        for settings, http in (({}, "[::]"), ({"http-listen": "[::]:7080"}, "[::]"),
+                               ({"http-listen": "0.0.0.0:7080"}, "0.0.0.0")):
+            args = container_of(render({"settings": settings})["StatefulSet"])["args"]
+            self.assertEqual([word for word in args if "-listen=" in word],
+                             ["--grpc-listen=[::]:7070", f"--http-listen={http}:7080"])
+
     def test_bad_values_are_refused(self):
         def redis(**values):
             return {"store": "redis", "redis": values}
@@ -127,7 +134,11 @@ class Files(unittest.TestCase):
             ({"image": {"pullPolicy": "always"}}, "/image/pullPolicy.*'Always'"),
             ({"insecure": True}, "TLS and tokens are still on"),
             ({"settings": {"log-leve": "debug"}}, "settings.log-leve: qvtd has no such flag"),
-            ({"settings": {"store": "memory"}}, "settings.store: the chart sets this flag itself"),
+            ({"settings": {"store": "memory"}}, "settings.store: .* Set store and redis.url instead"),
+            ({"settings": {"version": "1"}}, "settings.version: with this flag, qvtd would not serve"),
+            ({"settings": {"tls-key": "/key"}}, "settings.tls-key: .* Set tls.secret instead"),
+            ({"settings": {"http-listen": "[::]:80"}}, "settings.http-listen: .* the pod's address at port 7080"),
+            ({"settings": {"grpc-listen": "127.0.0.1:7070"}}, "settings.grpc-listen: .* the pod's address at port 7070"),
             ({"settings": {"tls-client-auth": "require"}}, "the probes would fail"),
         ):
             with self.subTest(values):
@@ -221,7 +232,7 @@ class Releases(harness.TestCase):
         """Runs the pod until the test ends, and expects its probes to pass."""
         (container,) = pod["spec"]["containers"]
         volumes = {volume["name"]: volume for volume in pod["spec"].get("volumes", [])}
-        args = container["args"]
+        args = [word for word in container["args"] if "-listen=" not in word]  # the test takes free ports of loopback
         for mount in container.get("volumeMounts", []):
             folder = self.folder_of(volumes[mount["name"]])
             args = [word.replace(mount["mountPath"], str(folder)) for word in args]

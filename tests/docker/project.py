@@ -1,8 +1,10 @@
 """Compose projects that use the images which docker/run.sh has built: those of docker/, and those of a user."""
 
+import errno
 import json
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -18,6 +20,11 @@ STORE_NET = "172.16.79"  # Docker gives 172.17 to 172.31 to the networks of othe
 PATIENCE_S = 180
 # For the policies of tests. On a busy machine, the guard could otherwise stop a good build because it is slower.
 ANY_LATENCY = "--tolerate-latency 10s"
+# A seccomp filter that lets socket() fail as on a kernel without IPv6.
+NO_IPV6_FILTER = json.dumps({
+    "defaultAction": "SCMP_ACT_ALLOW",
+    "syscalls": [{"names": ["socket"], "args": [{"index": 0, "op": "SCMP_CMP_EQ", "value": socket.AF_INET6}],
+                  "action": "SCMP_ACT_ERRNO", "errnoRet": errno.EAFNOSUPPORT}]})
 
 
 def run(*command, check=True, **more):

@@ -4,6 +4,7 @@
 import json
 import subprocess
 import sys
+import tempfile
 import unittest
 
 import project
@@ -97,6 +98,33 @@ class Single(project.TestCase):
         found = self.curl("/v1/actor-types/OrderActor/compatible-silos?version=2.1.0")
         self.assertEqual(["orders-3"], [each["siloId"] for each in found["silos"]])
         self.assertEqual(before["position"]["storeId"], found["position"]["storeId"])
+
+
+class AddressesOfTheChart(unittest.TestCase):
+    """The tracker listens on [::], in a container that has only loopback."""
+
+    def expect_answers(self, hosts, *docker_flags):
+        tracker = docker("run", "-d", "--network=none", *docker_flags, f"qvt:{project.TAG}", "--insecure",
+                         "--grpc-listen=[::]:7070", "--http-listen=[::]:7080").stdout.strip()
+        self.addCleanup(docker, "rm", "-f", "-v", tracker)
+        until(lambda: docker("logs", tracker).stdout or not inspect(tracker)["State"]["Running"], "the tracker's start")
+        log = docker("logs", tracker)
+        self.assertIn("ready", log.stdout, log.stderr)
+
+        for host in hosts:
+            docker("run", "--rm", f"--network=container:{tracker}", f"qvt-tools:{project.TAG}", "sh", "-c",
+                   f"qvtctl status --endpoint '{host}:7070' && curl -fsS --noproxy '*' 'http://{host}:7080/readyz'")
+
+    def test_both_families_get_answers(self):
+        self.expect_answers(["127.0.0.1", "[::1]"], "--sysctl=net.ipv6.conf.all.disable_ipv6=0")
+
+    def test_ipv4_gets_answers_if_ipv6_is_turned_off(self):
+        self.expect_answers(["127.0.0.1"], "--sysctl=net.ipv6.conf.all.disable_ipv6=1")
+
+    def test_ipv4_gets_answers_if_the_kernel_has_no_ipv6(self):
+        with tempfile.NamedTemporaryFile("w") as file:
+            print(project.NO_IPV6_FILTER, file=file, flush=True)
+            self.expect_answers(["127.0.0.1"], f"--security-opt=seccomp={file.name}")
 
 
 if __name__ == "__main__":

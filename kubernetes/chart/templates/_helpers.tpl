@@ -64,7 +64,8 @@ name: {{ include "qvt.name" (first .) | quote }}
 
 {{- /* The arguments of qvtd, as a YAML list. */}}
 {{- define "qvt.args" -}}
-{{- $flags := dict "log-format" "json" }}
+{{- /* [::] takes IPv6 and IPv4, and also works on a node without IPv6. */}}
+{{- $flags := dict "log-format" "json" "grpc-listen" "[::]:7070" "http-listen" "[::]:7080" }}
 {{- if eq .Values.store "sqlite" }}
   {{- $_ := set $flags "store" "sqlite:/var/lib/qvt/qvt.db" }}
 {{- else }}

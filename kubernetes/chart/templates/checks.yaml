@@ -31,13 +31,27 @@
   {{- fail (printf "%s.secret is empty. Name a secret, or set insecure=true if something else keeps strangers out" (empty .Values.tls.secret | ternary "tls" "auth")) }}
 {{- end }}
 
-{{- $ours := list "store" "tls-cert" "tls-key" "auth-file" "redis-password-file" "insecure" "grpc-listen" "http-listen" }}
+{{- $sources := dict
+  "store" "store and redis.url"
+  "tls-cert" "tls.secret"
+  "tls-key" "tls.secret"
+  "auth-file" "auth.secret"
+  "redis-password-file" "redis.secret and redis.passwordKey"
+  "insecure" "insecure" }}
+{{- $ports := dict "grpc-listen" "7070" "http-listen" "7080" }}
 {{- range $flag, $value := .Values.settings }}
-  {{- if has $flag $ours }}
-    {{- fail (printf "settings.%s: the chart sets this flag itself. See its other values" $flag) }}
+  {{- if hasKey $sources $flag }}
+    {{- fail (printf "settings.%s: the chart derives this flag from its own values. Set %s instead, outside of settings" $flag (get $sources $flag)) }}
+  {{- else if hasKey $ports $flag }}
+    {{- $port := get $ports $flag }}
+    {{- if not (has $value (list (print "[::]:" $port) (print "0.0.0.0:" $port))) }}
+      {{- fail (printf "settings.%s: the services connect to the pod's address at port %s. Write [::]:%s, which is the default, or 0.0.0.0:%s for IPv4 alone" $flag $port $port $port) }}
+    {{- end }}
+  {{- else if has $flag (list "help" "version") }}
+    {{- fail (printf "settings.%s: with this flag, qvtd would not serve. Remove it" $flag) }}
   {{- else if not (has $flag ($.Files.Lines "files/flags" | compact)) }}
     {{- fail (printf "settings.%s: qvtd has no such flag. Write a name from qvtd --help, without the first two dashes" $flag) }}
-  {{- else if and (eq $flag "tls-client-auth") (eq (toString $value) "require") }}
+  {{- else if and (eq $flag "tls-client-auth") (eq (toString $value | lower) "require") }}
     {{- fail "settings.tls-client-auth: with require, the probes would fail, because they show no certificate. Use request" }}
   {{- end }}
 {{- end }}
