@@ -18,10 +18,11 @@ struct container {
     const char *status; /* Docker's word, such as "created", "running", "restarting" or "exited" */
     const char *health; /* "starting", "healthy" or "unhealthy"; "": it has no check */
     const char *exit_code;
-    const char *started_at;             /* RFC 3339 */
-    const struct document_node *mounts; /* the first item of Docker's Mounts, or NULL */
-    bool runs;                          /* also while it is paused or restarts */
-    bool is_marked;                     /* for containers_remove_marked */
+    const char *started_at;               /* RFC 3339 */
+    const struct document_node *mounts;   /* the first item of Docker's Mounts, or NULL */
+    const struct document_node *networks; /* the first member of Docker's Networks, or NULL */
+    bool runs;                            /* also while it is paused or restarts */
+    bool is_marked;                       /* for containers_remove_marked */
 };
 
 struct containers {
@@ -160,6 +161,10 @@ bool dependencies_is_migration(const struct compose *self, const struct document
 /* Fails if `compose up` for this service would replace a network on which containers of the project run. Reads the
  * files again for that. Also fails if new containers of the released service would lose a running neighbour. */
 enum outcome networks_check_unchanged(const struct compose *self, const struct document_node *service);
+
+/* Marks the stopped containers that Docker cannot start, because one of their networks was removed. `compose down`
+ * leaves such containers if their profile is off. Clears all other marks. */
+enum outcome networks_mark_stranded(const struct compose *self, struct containers *all);
 
 /* ---- workers.c ---- */
 

@@ -22,6 +22,7 @@ static struct container read_container(const struct compose *self, const struct 
                                   .exit_code = document_text(facts, "code"),
                                   .started_at = document_text(facts, "started"),
                                   .mounts = document_first(facts, "mounts"),
+                                  .networks = document_first(facts, "networks"),
                                   .runs = strcmp(document_text(facts, "runs"), "true") == 0};
 
     if (self->agent != NULL) {
@@ -36,6 +37,7 @@ enum outcome containers_list(const struct compose *self, const struct document_n
 {
     static const char format[] =
         "- {id: {{json .Id}}, name: {{json (slice .Name 1)}}, image: {{json .Image}}, mounts: {{json .Mounts}}, "
+        "networks: {{json .NetworkSettings.Networks}}, "
         "runs: {{.State.Running}}, status: {{.State.Status}}, code: {{.State.ExitCode}}, "
         "started: {{json .State.StartedAt}}, health: {{with index .State \"Health\"}}{{.Status}}{{end}} , "
         "hash: {{json (index .Config.Labels \"com.docker.compose.config-hash\")}}, "

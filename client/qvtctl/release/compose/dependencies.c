@@ -154,6 +154,30 @@ static enum outcome await_condition(const struct compose *self, const struct doc
     return OUTCOME_OK;
 }
 
+/* ---- starting ---- */
+
+/* Starts a service of which no container runs. If a container has lost its network, Compose must recreate it. Unlike a
+ * removal, that keeps its anonymous volumes. Otherwise Compose gets `usual_flag`, which may be NULL. */
+static enum outcome start_stopped_service(const struct compose *self, const struct document_node *service, size_t count,
+                                          const char *usual_flag)
+{
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, service, &all));
+    OUTCOME_TRY(networks_mark_stranded(self, &all));
+
+    const char *flag = usual_flag;
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.items[i].is_marked) {
+            flag = "--force-recreate";
+        }
+    }
+
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, service, count, &up));
+    tool_add(&up, WORDS(flag));
+    return tool_run(&up, WORDS("--detach", service->key));
+}
+
 /* ---- migrations ---- */
 
 static bool has_completed(const struct containers *all)
@@ -189,11 +213,8 @@ static enum outcome run_migration(struct compose *self, const struct document_no
     }
 
     if (!has_run) {
-        struct tool up;
-        OUTCOME_TRY(containers_prepare_up(self, service, 0, &up));
-
         release_print(&self->release, "running the migration %s", service->key);
-        OUTCOME_TRY(tool_run(&up, WORDS("--detach", service->key)));
+        OUTCOME_TRY(start_stopped_service(self, service, 0, NULL));
         OUTCOME_TRY(await_condition(self, service, COMPLETED));
     }
 
@@ -207,9 +228,7 @@ static enum outcome run_migration(struct compose *self, const struct document_no
 static enum outcome start_dependency(const struct compose *self, const struct document_node *service, size_t count)
 {
     release_print(&self->release, "starting the dependency %s", service->key);
-    struct tool up;
-    OUTCOME_TRY(containers_prepare_up(self, service, max_size(count, file_read_scale(service, 1)), &up));
-    return tool_run(&up, WORDS("--detach", "--no-recreate", service->key));
+    return start_stopped_service(self, service, max_size(count, file_read_scale(service, 1)), "--no-recreate");
 }
 
 static enum outcome meet_dependency(struct compose *self, const struct document_node *service, enum condition condition)

@@ -264,3 +264,46 @@ enum outcome networks_check_unchanged(const struct compose *self, const struct d
     }
     return OUTCOME_OK;
 }
+
+/* ---- networks that were removed ---- */
+
+static bool lists_id(const struct document_node *ids, const char *id)
+{
+    for (const struct document_node *each = document_first(ids, ""); each != NULL; each = each->next) {
+        if (has_text(each, "", id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A container that has run remembers the ids of its networks, so a new network of the same name does not help it.
+ * Docker finds only its own network `bridge` by name. */
+static bool has_lost_network(const struct container *container, const struct document_node *ids)
+{
+    for (const struct document_node *each = container->networks; each != NULL; each = each->next) {
+        const char *id = document_text(each, "NetworkID");
+        if (id[0] != '\0' && strcmp(each->key, "bridge") != 0 && !lists_id(ids, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum outcome networks_mark_stranded(const struct compose *self, struct containers *all)
+{
+    const struct document_node *ids = NULL;
+    if (containers_count_running(all, NULL) < all->count) {
+        OUTCOME_TRY(tool_read(&self->docker, WORDS("network", "ls", "--no-trunc", "--format", "- {{json .ID}}"), &ids));
+    }
+
+    for (size_t i = 0; i < all->count; i++) {
+        struct container *container = &all->items[i];
+        container->is_marked = !container->runs && has_lost_network(container, ids);
+        if (container->is_marked) {
+            release_print(&self->release, "replacing the stopped container %s, because its network was removed",
+                          container->name);
+        }
+    }
+    return OUTCOME_OK;
+}

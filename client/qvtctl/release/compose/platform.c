@@ -129,9 +129,10 @@ static enum outcome start_containers(const struct compose *self, size_t wanted)
         return OUTCOME_OK;
     }
 
-    /* `up` would also start the stopped containers of other builds. */
+    /* `up` would fail at a container without its network. It would also start the stopped ones of other builds. */
+    OUTCOME_TRY(networks_mark_stranded(self, &all));
     for (size_t i = 0; i < all.count; i++) {
-        all.items[i].is_marked = !all.items[i].runs && !container_has_build(&all.items[i], self->build);
+        all.items[i].is_marked |= !all.items[i].runs && !container_has_build(&all.items[i], self->build);
     }
     OUTCOME_TRY(containers_remove_marked(self, &all, 0));
 
