@@ -50,7 +50,7 @@ class Recipe(manual.Reader):
         """A subclass changes the project's files here, before the first image is built."""
 
     def remove_project(self):
-        project.run(*project.COMPOSE, "-p", self.name, "--profile", "released", "down", "-v", "--timeout", "0",
+        project.run(*self.compose.split(), "-p", self.name, "--profile", "released", "down", "-v", "--timeout", "0",
                     cwd=self.orders)
         for image in docker("images", "--format", "{{.Repository}}:{{.Tag}}", self.name).stdout.split():
             docker("rmi", "--no-prune", image)

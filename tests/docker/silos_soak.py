@@ -89,6 +89,87 @@ class Orders(Recipe):
         self.assertNotIn("proxy", output)
 
 
+class Recovery(Recipe):
+    def wait_for_new_answers(self):
+        earlier = len(self.calls())
+        until(lambda: self.containers() <= {call.split()[-1] for call in self.calls()[earlier:] if "served by" in call},
+              PATIENCE_S, "new answers of all silos")
+
+    def reboot_and_crash(self, *services_of_tracker):
+        """A restart of Docker ignores depends_on. In the worst case, the tracker has ended before the silos stop."""
+        self.succeed(START)
+        self.wait_for_new_answers()
+
+        tracker = [container for service in services_of_tracker for container in self.containers(service)]
+        docker("stop", *tracker)
+        docker("stop", *self.containers())
+        docker("start", *self.containers(), *tracker)
+        self.wait_for_new_answers()
+        self.assertNotIn("crash", self.succeed("./qvtctl status"))
+
+        victim = self.containers().pop()
+        docker("kill", victim)
+        docker("start", victim)
+        self.repeat_until("./qvtctl status", f'"{victim}" crashed')
+
+    def test_a_reboot_is_no_crash_but_a_kill_is_one(self):
+        self.reboot_and_crash("qvtd")
+
+    def test_on_redis_a_reboot_is_no_crash_either(self):
+        self.write("compose.override.yaml", REDIS_FILE)
+        self.reboot_and_crash("qvtd", "redis")
+
+    def test_an_older_backup_helps_after_the_volume_was_deleted(self):
+        self.follow(page_section("3. Start 1.0"))
+        self.succeed("./qvtctl policy update --mode backward")
+        self.follow(page_section("Back up the tracker"))
+        self.follow(page_section("4. Release 1.1"))
+
+        for loss in (f"docker compose rm --stop --force qvtd && docker volume rm {self.name}_tracker",
+                     f"{ALL} down -v && {START}"):
+            self.succeed(loss)
+            self.follow(page_section("Restore after a lost volume"))
+            self.wait_for_new_answers()
+            self.repeat_until("./qvtctl services orders | grep current", "1.1.0")
+            self.assertNotRegex(self.succeed("./qvtctl status"), "untried|lost its data")
+
+
+class ForgottenProfile(Recipe):
+    """Compose 1 removes the containers of all profiles, so this needs the Compose that docker/run.sh installs."""
+
+    compose = str(ROOT / "build/compose/bin/docker-compose")
+
+    def adapt_project(self):
+        plugins = Path(self.folder, ".docker/cli-plugins")
+        plugins.mkdir(parents=True)
+        (plugins / "docker-compose").symlink_to(self.compose)
+        self.succeed(f"export DOCKER_CONFIG={plugins.parent}")
+
+        self.write("compose.override.yaml", """
+            services:
+              orders:
+                scale: 1
+                depends_on: {db: {condition: service_started}, migrate: {condition: service_completed_successfully}}
+              db: {image: "orders:1.0.0", command: sleep infinity, init: true, volumes: [/tmp], profiles: [released]}
+              migrate: {image: "orders:1.0.0", command: "true", profiles: [released]}
+        """)
+
+    def test_a_release_replaces_the_containers_whose_network_a_plain_down_has_removed(self):
+        self.succeed(f"docker compose up -d qvtd && {RELEASE} && ./qvtctl policy set orders --steps 100%:1s")
+        docker("exec", *self.containers("db"), "touch", "/tmp/data")
+        first = self.containers()
+
+        self.succeed(f"docker compose stop orders && {RELEASE}")
+        self.assertEqual(first, self.containers())
+
+        self.succeed("docker compose --profile released stop && docker compose down && docker compose up -d qvtd")
+        self.assertRegex(self.succeed(RELEASE), "orders-1, because its network was removed")
+        docker("exec", *self.containers("db"), "ls", "/tmp/data")
+
+        self.replace("compose.yaml", "scale: 3", 'labels: {revision: "2"}')
+        self.assertIn("migrate-1, because its network was removed", self.succeed(RELEASE))
+
+
 class Homes(Recipe):
     """The programs are those of examples/actors, changed as the page says. The caller logs each acknowledgement."""
 
