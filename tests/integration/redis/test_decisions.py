@@ -190,6 +190,8 @@ class TestOneTracker(DecisionCase):
         until(lambda: self.read(self.server, "/v1/silos/new")["silo"].get("wasReady"), what="the silo's readiness")
 
     def test_a_ready_silo_that_a_fail_over_has_lost_keeps_its_place(self):
+        self.server.stop()
+        self.server = self.replica(self.redis.url, "--lease-ttl", "8s")  # the tracker waits for so long after the loss
         self.redis.cli("SAVE")
         self.register(self.server, "lost", "2.0.0")
         self.ask(self.server, "GET", "/v1/silos/lost/ready")
@@ -249,6 +251,18 @@ class TestThreeTrackers(DecisionCase):
 
     def test_the_same_holds_if_the_others_have_refilled_an_emptied_redis(self):
         self.check_others_complete_the_rollout(lambda: self.redis.cli("FLUSHALL"))
+
+    def test_a_tracker_that_never_read_a_lost_admission_admits_no_other_silo(self):
+        self.cut(self.two)
+        self.register(self.one, "lost", "2.0.0")
+        self.ask(self.one, "GET", "/v1/silos/lost/ready")
+        self.redis.restart()
+        self.until_history_lost(self.one)
+
+        self.join(self.two)
+        self.until_history_lost(self.two)
+        self.register(self.two, "next", "2.0.0")
+        self.assertIn("waits for silos to register again", self.two.curl("GET", "/v1/silos/next/ready").body)
 
     def test_a_tracker_that_missed_a_flush_and_a_fail_over_puts_its_decisions_back(self):
         self.decide(self.one)
