@@ -201,8 +201,10 @@ void team_deploy(struct team *team, unsigned build)
     world_trace(team->world, "%s deploys build %c, which fails from step %d on", team->service, 'a' + build,
                 (int)team->flawed_steps[build]);
     if (build != team->deployment.minor) {
+        const bool is_undo = build + 1 < team->builds || build < team->deployment.minor ||
+                             team_standing(team_service(team), build) == STANDING_PROVEN;
         team->applied_us = now(team);
-        team->is_applied_again = build + 1 < team->builds || build < team->deployment.minor || !has_settled(team);
+        team->is_applied_again = is_undo || !has_settled(team);
     }
 
     team->deployment.minor = build;
