@@ -160,7 +160,7 @@ static const char *advise_on_failing_silo(struct problems *problems, struct prob
     if (silo->peer_port != 0 && failing->streak.silences > 0) {
         return "Then stop its process with SIGKILL, because a silo that hangs cannot hand its homes over";
     }
-    if (!remedies_may_drain(problems, silo)) {
+    if (!problems_will_list(problems, problem) || !remedies_may_drain(problems, silo)) {
         return "Then repair or replace it. Drain it only if other silos of its build can take its load";
     }
 
@@ -170,6 +170,13 @@ static const char *advise_on_failing_silo(struct problems *problems, struct prob
 
 bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo)
 {
+    /* If the list is full, the others are only counted. That needs no search for each silo of a large cluster. */
+    uint32_t *count = &problems->counts[SEVERITY_CRITICAL][PROBLEM_KIND_SILO_FAILS];
+    if (*count >= PROBLEMS_LISTED_MAX) {
+        *count = (uint32_t)failing_silos_of(problems)->found.count;
+        return false;
+    }
+
     const struct failing_silo *failing = failing_silos_find(failing_silos_of(problems), silo);
     if (failing == NULL) {
         return false;
@@ -180,11 +187,7 @@ bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo 
                               .subject = silo->id,
                               .silos = {1, {silo->id}},
                               .details = {"silo get", .arguments = {silo->id}}};
-    const char *advice = "";
-    if (problems_will_list(problems, &problem)) {
-        advice = advise_on_failing_silo(problems, &problem, silo, failing);
-    }
-
+    const char *advice = advise_on_failing_silo(problems, &problem, silo, failing);
     problems_add(problems, &problem,
                  "silo \"%.*s\" has had no good call for %" PRId64 " s, while other silos of its build work (failed "
                  "calls: %" PRIu64 ", reports of no answer: %" PRIu64 "): read its log, and check its machine and its "

@@ -15,6 +15,9 @@
 
 enum { PROBLEM_KINDS = PROBLEM_KIND_ARRAY_SIZE, PROBLEM_SEVERITIES = SEVERITY_ARRAY_SIZE };
 
+/* An answer has at most so many problems of one kind and severity. */
+#define PROBLEMS_LISTED_MAX 100u
+
 /* Some silos. Start from all zero. */
 struct problem_silos {
     uint32_t count;
@@ -90,7 +93,7 @@ bool problems_is_marked(const struct table *marks, const void *address);
 /* Whether the status advises removing the silo's service, or another one in its favour. */
 bool remedies_has_overlap(const struct problems *problems, const struct mirror_silo *silo);
 
-/* Whether the silo may get calls again: its build is proven, and no other problem wants it gone. */
+/* Whether the silo may get calls again: its build is proven, it does not fail, and no other problem wants it gone. */
 bool remedies_may_offer(struct problems *problems, const struct mirror_silo *silo);
 
 /* The same for a silo that drains. If somebody has drained it with --end-pins, it may be faulty. */
@@ -131,7 +134,7 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
 /* Finds the current versions that fail most calls, for all silos without a service. */
 void problems_of_version_calls(struct problems *problems);
 
-/* Finds out whether the silo serves no call while its peers work, and returns that. */
+/* Finds out whether the silo serves no call while its peers work. Returns whether it has added that problem. */
 bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo);
 
 /* ---- overlaps.c, rollouts.c, types.c and silos.c ---- */

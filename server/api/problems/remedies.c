@@ -100,8 +100,9 @@ static bool has_proven_build(const struct mirror *mirror, const struct mirror_si
 
 bool remedies_may_offer(struct problems *problems, const struct mirror_silo *silo)
 {
+    const struct failing_silos *failing = &controller_calls(problems->cluster->controller)->failing;
     return !silo->suspect && silo->displaced_by.len == 0 && !is_unwanted(problems, silo) &&
-           has_proven_build(problems->mirror, silo);
+           failing_silos_find(failing, silo) == NULL && has_proven_build(problems->mirror, silo);
 }
 
 bool remedies_may_cancel_drain(struct problems *problems, const struct mirror_silo *silo)

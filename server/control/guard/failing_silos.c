@@ -82,15 +82,26 @@ static bool is_lasting_fault(const struct silo_streak *streak, const struct peer
     return span_us >= SILO_CALLS_LASTING_US && (streak->failed >= FAILED_MIN || streak->silences > 0);
 }
 
-static void add_failing_silo(struct failing_silos *failing, const struct failing_silo *silo)
+static bool has_incarnation(const void *silo, const void *incarnation)
 {
-    if (table_reserve(&failing->found, 1) != QVT_OK) {
+    return ((const struct failing_silo *)silo)->incarnation == *(const uint64_t *)incarnation;
+}
+
+static struct failing_silo *find_failing_silo(const struct failing_silos *failing, const struct mirror_silo *silo)
+{
+    return table_find(&failing->found, table_hash_number(silo->incarnation), has_incarnation, &silo->incarnation);
+}
+
+/* A sweep may visit a silo twice. */
+static void add_failing_silo(struct failing_silos *failing, const struct mirror_silo *silo, struct failing_silo facts)
+{
+    if (find_failing_silo(failing, silo) != NULL || table_reserve(&failing->found, 1) != QVT_OK) {
         return;
     }
 
     struct failing_silo *copy = malloc(sizeof *copy);
     if (copy != NULL) {
-        *copy = *silo;
+        *copy = facts;
         table_add(&failing->found, table_hash_number(silo->incarnation), copy);
     }
 }
@@ -115,25 +126,26 @@ static void judge_silo(void *data, const struct mirror_silo *silo)
 
     const int64_t unserved_us = silo_calls_unserved_us(failing->calls, silo);
     if (unserved_us >= FAILING_UNSERVED_US && is_lasting_fault(&summary.streak, peers)) {
-        add_failing_silo(failing, &(struct failing_silo){silo->incarnation, unserved_us, summary.streak});
+        add_failing_silo(failing, silo, (struct failing_silo){silo->incarnation, unserved_us, summary.streak});
     }
 }
 
-static bool has_incarnation(const void *silo, const void *incarnation)
-{
-    return ((const struct failing_silo *)silo)->incarnation == *(const uint64_t *)incarnation;
-}
-
-/* Since the last turn, the silo may have begun to drain, or may have served a call. */
 const struct failing_silo *failing_silos_find(const struct failing_silos *failing, const struct mirror_silo *silo)
 {
-    const struct failing_silo *found =
-        table_find(&failing->found, table_hash_number(silo->incarnation), has_incarnation, &silo->incarnation);
-    if (found == NULL || !silo_should_answer(silo) ||
-        silo_calls_unserved_us(failing->calls, silo) < FAILING_UNSERVED_US) {
-        return NULL;
+    const struct failing_silo *found = find_failing_silo(failing, silo);
+    return found != NULL && silo_should_answer(silo) ? found : NULL;
+}
+
+void failing_silos_count_report(struct failing_silos *failing, const struct mirror_silo *silo,
+                                const struct silo_report *report, int64_t now_us)
+{
+    silo_calls_count_report(failing->calls, silo, report, now_us);
+
+    struct failing_silo *found = find_failing_silo(failing, silo);
+    if (found != NULL && report->ok > 0) {
+        table_remove(&failing->found, table_hash_number(silo->incarnation), found);
+        free(found);
     }
-    return found;
 }
 
 /* ---- a whole build ---- */

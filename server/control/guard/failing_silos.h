@@ -35,7 +35,11 @@ int64_t failing_silos_deadline_us(const struct failing_silos *failing);
 /* False for a silo that starts, stops or misses its heartbeats, because it may well be silent. NULL is fine. */
 bool silo_should_answer(const struct mirror_silo *silo);
 
-/* The result is borrowed until the next turn. NULL: the silo does not fail. */
+/* As silo_calls_count_report. After a good call, the silo at once no longer counts as failing. */
+void failing_silos_count_report(struct failing_silos *failing, const struct mirror_silo *silo,
+                                const struct silo_report *report, int64_t now_us);
+
+/* The result is borrowed until the next turn or report. NULL: the silo does not fail. */
 const struct failing_silo *failing_silos_find(const struct failing_silos *failing, const struct mirror_silo *silo);
 
 struct unreached_build {

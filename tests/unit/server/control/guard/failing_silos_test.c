@@ -67,7 +67,7 @@ static void send_heartbeat(const char *silo_id, const struct silo_report *report
 {
     EXPECT_EQUAL(world_beat(&world, silo_id, -1), QVT_OK);
     if (report != NULL) {
-        silo_calls_count_report(&of_silos.calls, world_silo(&world, silo_id), report, world.clock.monotonic_us);
+        failing_silos_count_report(&of_silos.failing, world_silo(&world, silo_id), report, world.clock.monotonic_us);
     }
 }
 
@@ -141,6 +141,9 @@ static void silo_is_named_after_30_s_until_a_good_call(void)
     run_s(20, &GOOD, &GOOD);
     EXPECT_EQUAL(run_s(25, &BAD, &GOOD), 0);
     EXPECT_EQUAL(run_s(5, &BAD, &GOOD), 2);
+
+    send_heartbeat("a", &GOOD);
+    CU_ASSERT_FALSE(judge(&of_silos));
     EXPECT_EQUAL(run_s(60, &(struct silo_report){.ok = 1, .failed = 5000, .actors = 40}, &GOOD), 0);
     tear_down();
 }
