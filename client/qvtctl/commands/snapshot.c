@@ -370,11 +370,12 @@ static const restore_response *ask_restore(struct session *session, const struct
 
 /* ---- what changes ---- */
 
-static const char *describe(Quark__Version__V1__RestoreOutcome outcome)
+static const char *describe(const Quark__Version__V1__RestoredRecord *record)
 {
-    switch ((enum proto_restore_outcome)outcome) {
+    switch ((enum proto_restore_outcome)record->outcome) {
     case RESTORE_OUTCOME_CREATED: return "new";
-    case RESTORE_OUTCOME_REPLACED: return "replaced";
+    case RESTORE_OUTCOME_REPLACED:
+        return record->merged ? "gets its lost builds back; its current build stays" : "replaced";
     case RESTORE_OUTCOME_NEWER: return "newer than the snapshot";
     case RESTORE_OUTCOME_NOT_REGISTERED: return "not registered: drain it again when it is";
     default: return "unchanged";
@@ -400,7 +401,7 @@ static enum exit_code show_report(const restore_response *answer)
         const Quark__Version__V1__RestoredRecord *record = report->records[i];
         if ((int)record->outcome != RESTORE_OUTCOME_UNCHANGED) {
             snapshot_show_name(&table, record->kind, record->key);
-            table_add(&table, describe(record->outcome));
+            table_add(&table, describe(record));
         }
     }
 

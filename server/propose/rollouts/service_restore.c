@@ -246,6 +246,7 @@ static qvt_status merge_service(struct record_restore *restore, const service_me
     }
 
     restore->needs_force = false;
+    restore->is_merged = keeps_current;
     return add_lost_builds(&merge, keeps_current ? lineup_current_build(lineup)->key : 0);
 }
 

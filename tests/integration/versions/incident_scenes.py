@@ -99,9 +99,9 @@ def the_store_is_lost(stage):
     stage.lose_store()
 
 
-def run_the_quoted_command(stage, text):
+def run_the_quoted_restore(stage, text):
     command, = re.findall(r"qvtctl [^`]+", text)
-    stage.paste_from_status(command)
+    stage.assertIn("its current build stays", stage.paste_from_status(command))
 
 
 def the_restore_comes_before_the_silos(stage):
@@ -207,7 +207,7 @@ SCENES = [
              follow_text=release_the_right_address),
     Incident(the_only_caller_meets_a_wrong_address, Loss.LASTING, "WARNING CURRENT_BUILD_UNREACHED orders",
              follow_text=restart_with_the_right_address),
-    Incident(the_store_is_lost, Loss.LASTING, "CRITICAL STORE_LOST default", follow_text=run_the_quoted_command),
+    Incident(the_store_is_lost, Loss.LASTING, "CRITICAL STORE_LOST default", follow_text=run_the_quoted_restore),
     Incident(the_restore_comes_before_the_silos, Loss.BRIEF),
     Incident(a_machine_wakes_after_four_releases, Loss.NONE),
     Incident(a_silo_stops_while_the_trackers_are_down, Loss.NONE),

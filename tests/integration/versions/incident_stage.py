@@ -26,14 +26,14 @@ class IncidentStage(Story):
         self.wrong_builds = set()  # their silos report good calls, but their answers count as failed
 
     def paste_from_status(self, command):
-        """Runs a command that `qvtctl status` prints, with the backup in place of FILE."""
+        """Runs a command that `qvtctl status` prints, with the backup in place of FILE. Returns its output."""
         tracker = self.operators_tracker
         variables = {"QVT_ENDPOINTS": tracker.grpc, "PATH": f"{harness.QVTCTL.parent}:{os.environ['PATH']}"}
         environment = tracker.environment | variables
 
         self.assertIn(command, harness.qvtctl("status", env=environment).stdout)
-        subprocess.run(command.replace("FILE", str(self.backup)), shell=True, check=True, stdin=subprocess.DEVNULL,
-                       env=environment, timeout=2 * harness.PATIENCE_S)
+        return subprocess.check_output(command.replace("FILE", str(self.backup)), shell=True, text=True,
+                                       stdin=subprocess.DEVNULL, env=environment, timeout=2 * harness.PATIENCE_S)
 
     # --- silos and builds
 

@@ -790,6 +790,7 @@ enum {
     RESTORED_RECORD_FIELD_KIND = 1,
     RESTORED_RECORD_FIELD_KEY = 2,
     RESTORED_RECORD_FIELD_OUTCOME = 3,
+    RESTORED_RECORD_FIELD_MERGED = 4,
 };
 
 /* quark.version.v1.RestoreReport */

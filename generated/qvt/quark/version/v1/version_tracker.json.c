@@ -638,6 +638,7 @@ static const struct json_field quark_version_v1_restored_record_fields[] = {
     {"kind", ",\"kind\":", NULL, NULL},
     {"key", ",\"key\":", NULL, NULL},
     {"outcome", ",\"outcome\":", NULL, NULL},
+    {"merged", ",\"merged\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_restored_record_json_type = {
     &quark__version__v1__restored_record__descriptor, quark_version_v1_restored_record_fields, false, NULL, NULL};
