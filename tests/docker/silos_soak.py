@@ -126,7 +126,7 @@ class Recovery(Recipe):
         self.follow(page_section("4. Release 1.1"))
 
         for loss in (f"docker compose rm --stop --force qvtd && docker volume rm {self.name}_tracker",
-                     f"{ALL} down -v && {START}"):
+                     f"{ALL} down -v && docker compose up -d qvtd && {RELEASE}"):
             self.succeed(loss)
             self.follow(page_section("Restore after a lost volume"))
             self.wait_for_new_answers()
