@@ -16,6 +16,7 @@ import yaml
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
+import certificates  # noqa: E402
 import harness  # noqa: E402
 
 DOCKER = harness.ROOT / "docker"
@@ -136,6 +137,13 @@ class Answers(harness.TestCase):
         server.curl("GET", "/v1/silos/nobody")
         server.curl("GET", "/v1/nowhere")
 
+    def metrics_with_tls(self):
+        authority = certificates.Authority(self.folder, "Test authority")
+        files = authority.sign("server", addresses=["127.0.0.1"])
+        server = self.serve("--tls-cert", files.certificate, "--tls-key", files.key)
+        command = ["curl", "-fsS", "--noproxy", "*", "--cacert", authority.files.certificate, f"https://{server.http}/metrics"]
+        return metrics_in(subprocess.check_output(command, text=True, timeout=20))
+
     def test_every_panel_has_data(self):
         server = self.serve()
         self.use(server, "first")
@@ -169,6 +177,7 @@ class Answers(harness.TestCase):
                 self.assertIn(label, self.ask(address, metric)[0]["metric"])
         rules = lambda: [rule for group in self.get(address, "/api/v1/rules")["groups"] for rule in group["rules"]]
         harness.until(lambda: all(rule["lastEvaluation"] > "0002" for rule in rules()), what="an evaluation of every rule")
+        served |= self.metrics_with_tls()
         for rule in rules():
             # A machine that is busy may be slow enough for one that begins to wait.
             self.assertEqual("ok", rule["health"], rule)
