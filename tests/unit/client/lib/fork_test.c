@@ -81,8 +81,8 @@ static bool writes_are_refused(qvt_client *client)
 static void expect_refused(qvt_client *client, bool (*check)(qvt_client *client))
 {
     int status = -1;
-    uv_mutex_lock(&client->facts.lock);
     uv_mutex_lock(&client->facts.activity_lock);
+    uv_mutex_lock(&client->facts.lock);
     uv_mutex_lock(&client->loop.lock);
     pid_t child = fork();
     if (child == 0) {
@@ -92,8 +92,8 @@ static void expect_refused(qvt_client *client, bool (*check)(qvt_client *client)
         _exit(is_well ? 0 : 1);
     }
     uv_mutex_unlock(&client->loop.lock);
-    uv_mutex_unlock(&client->facts.activity_lock);
     uv_mutex_unlock(&client->facts.lock);
+    uv_mutex_unlock(&client->facts.activity_lock);
     EXPECT_COMPARE_FATAL(child, >, 0);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);
