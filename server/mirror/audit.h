@@ -42,7 +42,7 @@ struct audit_cursor {
 struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice key);
 void audit_cursor_advance(struct audit_cursor *cursor);
 
-/* Finds the last entry with this event about the record. All zero: there is none. */
+/* Finds the last entry with this event about the record. If no entry matches, the result is all zero. */
 struct audit_view audit_find_last(const struct mirror *mirror, uint32_t event, uint32_t kind, qvt_slice key);
 
 /* Fills an empty table with the mirror's entries, which it borrows. Call table_deinit even after NO_MEMORY. */

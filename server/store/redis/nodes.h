@@ -50,7 +50,8 @@ enum redis_membership redis_nodes_compare(const struct redis_nodes *nodes, const
 bool redis_nodes_read_redirection(struct redis_address *out, const char *error, const struct redis_address *asked);
 
 /* Chooses a host for node->port: that of a learned node or of a node in the URL with this port, or else that of `asked`.
- * Each call with the same *turn, which starts at 0, gives the next choice. False: there is none but `asked` itself. */
+ * Set *turn to 0 before the first call. Each further call gives the next choice. Returns false if `asked` itself is
+ * the only choice. */
 bool redis_nodes_guess_host(struct redis_address *node, uint32_t *turn, const struct redis_nodes *nodes,
                             const struct redis_url *url, const struct redis_address *asked);
 

@@ -92,8 +92,8 @@ static void on_policy(void *data, const redisReply *reply)
     }
 }
 
-/* Whoever has the key of a Sentinel can pose as such a master. The tracker only warns, because installations may share
- * one certificate. */
+/* If a Sentinel's certificate passes for the master, anyone with its key can pose as the master. The tracker only
+ * warns, because some installations use one certificate for both. */
 static void check_certificate(struct redis_store *store)
 {
     const struct redis_address *master = redis_conn_target(store->conn);
