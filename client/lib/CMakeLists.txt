@@ -17,6 +17,7 @@ qvt_library(qvt_client
         cache/readers.c
         cache/result.c
         cache/routes.c
+        cache/same_routes.c
         cache/silence.c
         cache/spares.c
         cache/type_table.c

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/text_hash.h"
+#include "client/lib/cache/same_routes.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/watch.h"
 #include "rules/validate.h"
@@ -127,26 +128,34 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
     query->found = choice->of_group[0];
 }
 
-/* The routes that another pick has from this table for the same query, or NULL. */
+/* Whether the query is a pick that has computed its routes, and has not borrowed them. */
+static bool has_own_routes(const struct cached_query *query)
+{
+    return query->kind == QUERY_PICK && query->found != NULL && query->found->base == NULL;
+}
+
+/* The routes that another pick has computed for the same query from an equal table, or NULL. */
 static struct found_silos *find_same_routes(const struct cache *cache, const struct cached_query *query,
                                             const struct type_table *table)
 {
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
-        if (each->kind == QUERY_PICK && each->found != NULL && each->found->table == table &&
-            each->request.selector == query->request.selector && find_is_same_query(&each->request, &query->request)) {
+        if (has_own_routes(each) && each->request.selector == query->request.selector &&
+            find_is_same_query(&each->request, &query->request) &&
+            tables_have_same_routes(each->found->table, table, &query->request)) {
             return each->found;
         }
     }
     return NULL;
 }
 
-/* Routes cost much more than the answer to a find. So picks that differ only in caller or limit share them. */
+/* Routes cost much more than the answer to a find. So picks share them if they differ only in caller or
+ * limit, or in actor types with equal tables. */
 static void prepare_picks(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     struct found_silos *same = find_same_routes(cache, query, table);
     if (same != NULL) {
-        (void)!found_share(&query->found, same);
+        (void)!found_share(&query->found, same, table);
     } else if (table->groups == NULL || table->groups->count <= GROUPS_MAX) {
         (void)!found_pick_all(&query->found, table, &query->request, atomic_load(&cache->incarnation));
     }

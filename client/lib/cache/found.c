@@ -1,3 +1,10 @@
+/* Answers finds and picks from the table of an actor type, by the same rules as the tracker.
+ *
+ * Each function turns the request into a placement_query, lets rules/placement or rules/routes choose, and copies the
+ * chosen silos into one block of memory. That block keeps a reference to the table, whose texts it borrows. For the
+ * actors of a type with homes, the block says of each silo whether the caller may use it.
+ *
+ * An invalid request gives INVALID_ARGUMENT. The only other failure is NO_MEMORY. Neither leaves anything behind. */
 #include "client/lib/cache/found.h"
 
 #include <stdlib.h>
@@ -130,7 +137,7 @@ static qvt_status judge_holders(struct found_silos **out, struct type_table *tab
     return QVT_OK;
 }
 
-/* The caller frees sorting->order. */
+/* The caller frees scratch->order. */
 static qvt_status begin_sorting(struct placement_scratch *scratch, const struct type_table *table)
 {
     *scratch = (struct placement_scratch){.chosen = 0};
@@ -357,7 +364,7 @@ qvt_status found_pick_all(struct found_silos **out, struct type_table *table, co
     return status;
 }
 
-qvt_status found_share(struct found_silos **out, struct found_silos *found)
+qvt_status found_share(struct found_silos **out, struct found_silos *found, struct type_table *table)
 {
     struct found_silos *shared = malloc(sizeof *shared);
     if (shared == NULL) {
@@ -370,8 +377,8 @@ qvt_status found_share(struct found_silos **out, struct found_silos *found)
         .routes = found->routes,
         .spare_routes = found->spare_routes,
         .has_own_silo = found->has_own_silo,
-        .table = type_table_ref(found->table),
-        .base = found_ref(found->base != NULL ? found->base : found),
+        .table = type_table_ref(table),
+        .base = found_ref(found),
     };
     atomic_init(&shared->refs, 1);
     arena_init(&shared->arena, 0);

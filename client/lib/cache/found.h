@@ -66,8 +66,8 @@ QVT_MUST_CHECK qvt_status found_pick_all(struct found_silos **out, struct type_t
                                          const qvt_find_request *request, uint64_t own);
 
 /* Another found with the answer of one from found_pick_all. It borrows that answer, and can be retired apart from it.
- * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status found_share(struct found_silos **out, struct found_silos *found);
+ * `table` must have the same routes as the table of `found` (same_routes.h). NO_MEMORY. */
+QVT_MUST_CHECK qvt_status found_share(struct found_silos **out, struct found_silos *found, struct type_table *table);
 
 /* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of
  * this client's silo, or 0. */

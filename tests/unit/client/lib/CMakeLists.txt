@@ -37,6 +37,7 @@ qvt_test(client_readers_test SOURCES readers_test.c LINK test_support qvt_client
 qvt_test(client_reasons_test SOURCES reasons_test.c LINK test_support qvt_client)
 qvt_test(client_init_test SOURCES init_test.c LINK test_support qvt_client qvt_rpc)
 qvt_test(client_silence_test SOURCES silence_test.c LINK test_support qvt_client qvt_rpc)
+qvt_test(client_same_routes_test SOURCES same_routes_test.c LINK test_support qvt_client)
 qvt_test(client_spares_test SOURCES spares_test.c LINK test_support qvt_client)
 qvt_test(client_pick_test SOURCES pick_test.c LINK test_support qvt_client qvt_rpc)
 target_link_options(client_pick_test PRIVATE
