@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import many_types
 import table
 import tracker
 from rounds import medians
@@ -52,7 +53,7 @@ def measure_reach(bench):
 
 
 def run(bench):
-    """Prints one table; returns what did not run, as sentences."""
+    """Prints two tables; returns what did not run, as sentences."""
     rounds = range(1 if bench.quick else 3)
     qvtd = tracker.Tracker(bench.qvtd, bench.folder("silo"), bench.messages)
     try:
@@ -79,4 +80,5 @@ def run(bench):
     ]
     for name, value, digits, note in rows:
         table.print_row(name, COLUMNS, table.figure(value, digits), note=note)
+    many_types.print_table(bench)
     return []
