@@ -1,3 +1,11 @@
+/* Orders the silos of a find for each slot.
+ *
+ * Each silo asks for all slots, one in each round, in an order that follows from its id. A slot lists equally good
+ * silos in the order in which they have asked. routes_new plays these rounds for all slots, with one find for each
+ * group of slots. routes_order serves one slot, so it computes the round in which each silo asks for that slot. Both
+ * ways give the same route. With homes, a route has only the slot's holder.
+ *
+ * Only routes_new can fail, with NO_MEMORY. */
 #include "rules/routes.h"
 
 #include <stdlib.h>

@@ -1,3 +1,9 @@
+/* Reads entries of the audit log in their encoded form, without unpacking them.
+ *
+ * An entry has the record from before and from after a change. The audit_effect functions compare both, and say whether
+ * the change has made a decision, has lifted one, or has done neither.
+ *
+ * A missing field reads as 0 or as empty. Only audit_index_new can fail, with NO_MEMORY. */
 #include "server/mirror/audit.h"
 
 #include "base/check.h"

@@ -1,3 +1,9 @@
+/* Makes the images of records, and says which format of the store each one needs.
+ *
+ * An image is one block of memory with the record's key, its encoded value, and the parsed value. The value is parsed
+ * once, when the image is made. So a reader needs no memory, and cannot fail.
+ *
+ * A value that cannot be parsed is kept, and image_is_damaged reports it. The only failure is NO_MEMORY. */
 #include "server/record/image.h"
 
 #include <stdlib.h>

@@ -1,3 +1,10 @@
+/* Keeps the counters of calls for each actor type.
+ *
+ * The first call of a type adds it to a hash table, where it stays until the client ends. A type has several sets of
+ * counters, called stripes. Each thread uses one stripe, so that threads seldom share a cache line. call_type_take sums
+ * the stripes and resets them. A busy thread times only a random sample of its calls, because the clock is costly.
+ *
+ * Calls are not reported if there is no memory for their type, or if it comes after CALL_TYPES_MAX other types. */
 #include "client/lib/core/call_counts.h"
 
 #include <stdlib.h>

@@ -1,3 +1,10 @@
+/* Runs the wrapper's silo with libqvt, and turns the library's callbacks into the wrapper's state.
+ *
+ * Each callback writes an event into a pipe, and membership_read_events applies it. Two callbacks also wait at a gate
+ * until the wrapper opens it. So the wrapper decides when the silo is offered to callers, and when it counts as empty.
+ *
+ * If the silo cannot start, the error is printed, and the silo counts as having left. If the tracker does not confirm a
+ * drain, the state says so, and membership_drain announces the drain again. */
 #define _GNU_SOURCE /* pipe2 */
 #include "client/qvtctl/wrapper/membership.h"
 

@@ -1,3 +1,10 @@
+/* Decides when the tracker must look at its builds again, although no silo has registered.
+ *
+ * A tick adds the elapsed time to the clocks of the builds that wait for something, such as a target that lacks silos.
+ * If no build waits, the ticks stop until the next change. A tick, a new policy or a new caller can make
+ * COMMAND_FOLLOW_BUILDS due. That command starts and ends the rollouts. Only one such command runs at a time.
+ *
+ * A failed command is repeated after a second. Time does not count while the tracker may have missed silos. */
 #include "server/control/rollouts/builds.h"
 
 #include <stdlib.h>
