@@ -126,29 +126,29 @@ struct owner_shares {
 };
 
 /* False: the owner has no record. */
-static bool read_scene(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *rollout,
-                       size_t index)
+static bool read_owner_shares(struct owner_shares *shares, const struct cluster *cluster,
+                              const rollout_message *rollout, size_t index)
 {
-    scene->words = finding_words(rollout);
-    scene->transition = rollout_transition(rollout, index);
-    scene->record = mirror_owner_record(replica_mirror(cluster->replica), scene->transition.owner);
-    if (scene->record != NULL) {
-        loads_read_lineup(&scene->lineup, cluster, scene->record);
+    shares->words = finding_words(rollout);
+    shares->transition = rollout_transition(rollout, index);
+    shares->record = mirror_owner_record(replica_mirror(cluster->replica), shares->transition.owner);
+    if (shares->record != NULL) {
+        loads_read_lineup(&shares->lineup, cluster, shares->record);
     }
-    return scene->record != NULL;
+    return shares->record != NULL;
 }
 
-/* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target
+/* Changes the shares as the write of this rollout would. A completion raises the state floor to what the target
  * saves. */
-static void apply_preview(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *after)
+static void apply_preview(struct owner_shares *shares, const struct cluster *cluster, const rollout_message *after)
 {
-    struct lineup *lineup = &scene->lineup;
-    const rollout_type_message *type = scene->transition.type;
-    if (type != NULL && scene->transition.from != 0) {
-        (void)type_add_version(lineup, image_message(scene->record), NULL, qvt_slice_text(type->from_version), 0);
+    struct lineup *lineup = &shares->lineup;
+    const rollout_type_message *type = shares->transition.type;
+    if (type != NULL && shares->transition.from != 0) {
+        (void)type_add_version(lineup, image_message(shares->record), NULL, qvt_slice_text(type->from_version), 0);
     }
 
-    const struct build *target = lineup_find(lineup, scene->transition.target);
+    const struct build *target = lineup_find(lineup, shares->transition.target);
     if (target == NULL) {
         return;
     }
@@ -156,8 +156,8 @@ static void apply_preview(struct owner_shares *scene, const struct cluster *clus
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
         lineup_mutable_current(lineup)->lacks_states = true;
     }
-    lineup_apply_rollout(lineup, after, &scene->transition, AFTER_ALL_US);
-    give_real_shares(lineup, cluster, scene->record);
+    lineup_apply_rollout(lineup, after, &shares->transition, AFTER_ALL_US);
+    give_real_shares(lineup, cluster, shares->record);
 }
 
 static uint32_t share_of(struct lineup *lineup, uint64_t key)
@@ -168,46 +168,46 @@ static uint32_t share_of(struct lineup *lineup, uint64_t key)
 
 /* ---- words ---- */
 
-static void append_build(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, const struct build *build)
+static void append_build(char out[LOADS_EFFECT_MAX], const struct owner_shares *shares, const struct build *build)
 {
     (void)utf8_append(out, LOADS_EFFECT_MAX, "%s%s %s", build->standing == STANDING_REJECTED ? "the rejected " : "",
-                      scene->transition.owner.kind->build_noun,
-                      UTF8_SHORT(scene->transition.owner.kind->build_name(build)));
+                      shares->transition.owner.kind->build_noun,
+                      UTF8_SHORT(shares->transition.owner.kind->build_name(build)));
 }
 
 /* Names the first builds that have a share, the least trusted first. False: no build has one. */
-static bool append_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
+static bool append_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares *shares, bool is_preview)
 {
     enum { NAMED = 2 };
     uint32_t named = 0, left = ALL;
-    for (uint32_t i = scene->lineup.count; i-- > 0 && named < NAMED;) {
-        const struct build *build = &scene->lineup.builds[i];
+    for (uint32_t i = shares->lineup.count; i-- > 0 && named < NAMED;) {
+        const struct build *build = &shares->lineup.builds[i];
         if (build->basis_points == 0) {
             continue;
         }
 
         if (named++ == 0) {
             (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the %s of \"%s\" %s to ", build->basis_points / 100.0,
-                              scene->words.actors, UTF8_SHORT(scene->transition.owner.name),
+                              shares->words.actors, UTF8_SHORT(shares->transition.owner.name),
                               is_preview ? "would belong" : "belong");
         } else {
             (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to ", build->basis_points / 100.0);
         }
-        append_build(out, scene, build);
+        append_build(out, shares, build);
         left -= build->basis_points;
     }
 
     if (named > 0 && left > 0) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to other %ss", left / 100.0,
-                          scene->transition.owner.kind->build_noun);
+                          shares->transition.owner.kind->build_noun);
     }
     return named > 0;
 }
 
 /* Says why the shares are not those that a reader expects: a build that should have actors lacks silos. */
-static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene)
+static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *shares)
 {
-    const struct lineup *lineup = &scene->lineup;
+    const struct lineup *lineup = &shares->lineup;
     const struct build *current = lineup_find_current(lineup), *target = lineup_target(lineup);
     const struct build *lacking = NULL;
     if (current != NULL && (shares_unproven(lineup) > 0 || (target == NULL && current->basis_points < ALL))) {
@@ -219,15 +219,15 @@ static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *
 
     if (lacking != NULL && !lacking->lacks_states) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, ", because ");
-        append_build(out, scene, lacking);
+        append_build(out, shares, lacking);
         (void)utf8_append(out, LOADS_EFFECT_MAX, " has %s",
                           lacking->silos.eligible == 0 ? "no eligible silo" : "too few silos");
     }
 }
 
-static void append_overload(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
+static void append_overload(char out[LOADS_EFFECT_MAX], const struct owner_shares *shares, bool is_preview)
 {
-    const struct lineup *lineup = &scene->lineup;
+    const struct lineup *lineup = &shares->lineup;
     const struct build *busiest = lineup->builds;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (shares_load(lineup, build) > shares_load(lineup, busiest)) {
@@ -237,21 +237,21 @@ static void append_overload(char out[LOADS_EFFECT_MAX], const struct owner_share
 
     if (shares_load(lineup, busiest) > lineup->max_load * 1.01) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, "; each silo of ");
-        append_build(out, scene, busiest);
+        append_build(out, shares, busiest);
         (void)utf8_append(out, LOADS_EFFECT_MAX, " %s %.1f times its even share", is_preview ? "would get" : "gets",
                           shares_load(lineup, busiest));
     }
 }
 
-static void describe_scene(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
+static void describe_owner_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares *shares, bool is_preview)
 {
     out[0] = '\0';
-    if (append_shares(out, scene, is_preview)) {
-        append_cause(out, scene);
-        append_overload(out, scene, is_preview);
+    if (append_shares(out, shares, is_preview)) {
+        append_cause(out, shares);
+        append_overload(out, shares, is_preview);
     } else {
         (void)utf8_format(out, LOADS_EFFECT_MAX, "no silo %s take the %s of \"%s\"", is_preview ? "could" : "can",
-                          scene->words.actors, UTF8_SHORT(scene->transition.owner.name));
+                          shares->words.actors, UTF8_SHORT(shares->transition.owner.name));
     }
 }
 
@@ -287,20 +287,20 @@ static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *
 static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout,
                              const rollout_message *after)
 {
-    struct owner_shares scene;
+    struct owner_shares shares;
     uint32_t most = 0;
     out[0] = '\0';
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
-        if (!read_scene(&scene, cluster, rollout, i)) {
+        if (!read_owner_shares(&shares, cluster, rollout, i)) {
             continue;
         }
         if (after != NULL && after != rollout) {
-            apply_preview(&scene, cluster, after);
+            apply_preview(&shares, cluster, after);
         }
 
-        if (out[0] == '\0' || share_of(&scene.lineup, scene.transition.target) > most) {
-            most = share_of(&scene.lineup, scene.transition.target);
-            describe_scene(out, &scene, after != NULL);
+        if (out[0] == '\0' || share_of(&shares.lineup, shares.transition.target) > most) {
+            most = share_of(&shares.lineup, shares.transition.target);
+            describe_owner_shares(out, &shares, after != NULL);
         }
     }
 
@@ -317,26 +317,26 @@ void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, c
 /* ---- numbers ---- */
 
 /* before: NULL if it is no preview. */
-static void encode_scene(struct encoder *encoder, uint32_t field, const struct owner_shares *scene,
-                         struct lineup *before)
+static void encode_owner_shares(struct encoder *encoder, uint32_t field, const struct owner_shares *shares,
+                                struct lineup *before)
 {
-    const rollout_type_message *type = scene->transition.type;
-    const struct lineup *lineup = &scene->lineup;
+    const rollout_type_message *type = shares->transition.type;
+    const struct lineup *lineup = &shares->lineup;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (build->silos.running == 0 && build != lineup_find_current(lineup) &&
-            build->key != scene->transition.target) {
+            build->key != shares->transition.target) {
             continue;
         }
 
         size_t offset = encode_begin(encoder);
-        encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, scene->transition.owner.kind->build_name(build));
+        encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, shares->transition.owner.kind->build_name(build));
         encode_uint(encoder, BUILD_LOAD_FIELD_STANDING, build->standing);
         encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS, build->basis_points);
         encode_uint(encoder, BUILD_LOAD_FIELD_SILOS, build->silos.eligible);
         encode_number(encoder, BUILD_LOAD_FIELD_LOAD, shares_load(lineup, build));
         encode_bytes(encoder, BUILD_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(type == NULL ? "" : type->actor_type));
         encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS_BEFORE, before == NULL ? 0 : share_of(before, build->key));
-        encode_uint(encoder, BUILD_LOAD_FIELD_TARGET, build->key == scene->transition.target);
+        encode_uint(encoder, BUILD_LOAD_FIELD_TARGET, build->key == shares->transition.target);
         encode_end(encoder, field, offset);
     }
 }
@@ -345,20 +345,20 @@ void loads_encode(struct encoder *encoder, struct loads_fields fields, const str
                   const rollout_message *rollout, const rollout_message *after)
 {
     char effect[LOADS_EFFECT_MAX];
-    struct owner_shares scene;
+    struct owner_shares shares;
     struct lineup before;
     for (size_t i = 0; i < rollout_owner_count(rollout) && i < TYPES_LISTED; i++) {
-        if (!read_scene(&scene, cluster, rollout, i)) {
+        if (!read_owner_shares(&shares, cluster, rollout, i)) {
             continue;
         }
 
         if (after != NULL) {
-            before = scene.lineup;
+            before = shares.lineup;
         }
         if (after != NULL && after != rollout) {
-            apply_preview(&scene, cluster, after);
+            apply_preview(&shares, cluster, after);
         }
-        encode_scene(encoder, fields.loads, &scene, after == NULL ? NULL : &before);
+        encode_owner_shares(encoder, fields.loads, &shares, after == NULL ? NULL : &before);
     }
 
     describe_rollout(effect, cluster, rollout, after);

@@ -15,7 +15,7 @@ void hangs_add_answer(struct hangs *hangs, const struct caller_wait *wait)
     }
 }
 
-static enum hang_verdict judge_wait(const struct caller_wait *wait, long usual_ms)
+static enum hang_verdict compare_with_usual_wait(const struct caller_wait *wait, long usual_ms)
 {
     /* The endpoint may be a new long poll. But then a good silo would serve the pages that poll it. */
     if (usual_ms == USUAL_WAIT_UNKNOWN) {
@@ -43,7 +43,7 @@ enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct calle
     }
 
     const long usual_ms = usual_waits_get_ms(&hangs->waits, wait->endpoint);
-    const enum hang_verdict verdict = judge_wait(wait, usual_ms);
+    const enum hang_verdict verdict = compare_with_usual_wait(wait, usual_ms);
     if (wait->is_on_current) {
         usual_waits_add(&hangs->waits, wait->endpoint, wait->wait_ms, verdict == HANG_FOUND ? WAIT_HUNG : WAIT_LEFT);
     }

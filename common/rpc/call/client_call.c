@@ -90,7 +90,7 @@ static void reset_stream(qvt_rpc_client_call *call)
 }
 
 /* Marks the call as over, and resets its stream unless both sides have ended it. response.ending must be set. */
-static void client_call_set_over(qvt_rpc_client_call *call)
+static void mark_call_ended(qvt_rpc_client_call *call)
 {
     call->over = true;
     list_remove(&call->link);
@@ -120,7 +120,7 @@ void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *
     va_end(arguments);
 
     client_ending_set(&call->response.ending, status, "%s", text);
-    client_call_set_over(call);
+    mark_call_ended(call);
     schedule_work(call);
 }
 
@@ -319,7 +319,7 @@ void client_on_headers(struct http2_stream *stream, bool end)
 
     enum client_block block = client_response_block(&call->response, end);
     if (block == CLIENT_BLOCK_FOREIGN) {
-        client_call_set_over(call);
+        mark_call_ended(call);
         client_call_report_end(call);
     }
     if (block != CLIENT_BLOCK_INITIAL) {
@@ -422,7 +422,7 @@ void client_on_data(struct http2_stream *stream, qvt_slice bytes)
 static void finish(qvt_rpc_client_call *call)
 {
     client_response_finish(&call->response, call->method->kind, frame_decoder_is_inside(&call->decoder));
-    client_call_set_over(call);
+    mark_call_ended(call);
 }
 
 /* Delivers stashed data. */
@@ -519,7 +519,7 @@ void client_on_close(struct http2_stream *stream, uint32_t code)
     }
 
     set_broken_ending(call, conn, code);
-    client_call_set_over(call);
+    mark_call_ended(call);
     client_call_report_end(call);
 }
 
@@ -586,7 +586,7 @@ static qvt_status apply_options(qvt_rpc_client_call *call, const qvt_rpc_call_op
 /* Frees a call without calling on_end. */
 static void discard(qvt_rpc_client_call *call)
 {
-    client_call_set_over(call);
+    mark_call_ended(call);
     call->end_reported = true;
     client_call_release(call);
 }

@@ -103,7 +103,7 @@ qvt_status client_response_parse_field(struct client_response *response, qvt_sli
     return QVT_OK;
 }
 
-static qvt_status status_of_foreign_answer(const struct client_response *response)
+static qvt_status status_of_non_grpc_answer(const struct client_response *response)
 {
     const int code = response->http_status;
     if (response->expects_proxy && (code == 404 || code / 100 == 5)) {
@@ -112,9 +112,9 @@ static qvt_status status_of_foreign_answer(const struct client_response *respons
     return mapping_from_http(code);
 }
 
-static void set_foreign_ending(struct client_response *response)
+static void end_without_grpc_status(struct client_response *response)
 {
-    const qvt_status status = status_of_foreign_answer(response);
+    const qvt_status status = status_of_non_grpc_answer(response);
     if (response->http_status == 200 && response->content == MAPPING_OTHER_CODEC) {
         client_ending_set(&response->ending, QVT_INTERNAL,
                           "the server's content-type names another codec than protobuf");
@@ -149,7 +149,7 @@ enum client_block client_response_block(struct client_response *response, bool e
     if (response->http_status == 200 && response->content == MAPPING_PROTOBUF) {
         return CLIENT_BLOCK_INITIAL;
     }
-    set_foreign_ending(response);
+    end_without_grpc_status(response);
     return CLIENT_BLOCK_FOREIGN;
 }
 
@@ -164,7 +164,7 @@ void client_response_finish(struct client_response *response, qvt_rpc_kind kind,
 {
     bool wants_one = kind == QVT_RPC_UNARY || kind == QVT_RPC_CLIENT_STREAMING;
     if (!response->has_grpc_status) {
-        set_foreign_ending(response);
+        end_without_grpc_status(response);
     } else if (lacks_route(response)) {
         client_ending_set(&response->ending, QVT_UNAVAILABLE,
                           "the server answered with grpc-status 12 and no message, as a proxy without a route does");

@@ -302,7 +302,7 @@ static qvt_status keep_check(struct api *api, qvt_rpc_unary *unary, const struct
 }
 
 /* Whether the request begins a drain, or forces one that waits. Else there is nothing to check. */
-static bool is_to_check(const struct mirror_silo *silo, const struct mirror_drain *last)
+static bool needs_stop_check(const struct mirror_silo *silo, const struct mirror_drain *last)
 {
     bool is_running = silo != NULL && drain_runs(last->phase) && last->incarnation == silo->incarnation;
     return silo != NULL && !is_running && !mirror_silo_drains(silo);
@@ -327,7 +327,7 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
     const struct mirror_drain last = mirror_drain(mirror, silo_id);
     /* Without this revision, a careful drain waits in the queue. */
     command->offers_revision = replica_may_step(cluster->replica) ? mirror_offers_revision(mirror) : 0;
-    if (!is_to_check(mirror_silo(mirror, silo_id), &last)) {
+    if (!needs_stop_check(mirror_silo(mirror, silo_id), &last)) {
         return QVT_OK;
     }
 

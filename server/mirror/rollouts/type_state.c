@@ -166,7 +166,7 @@ bool type_may_help(struct lineup *lineup, qvt_slice actor_type, const struct sem
 
 /* Gives the overflow to the helper with the most eligible silos, and of several such to the highest version. NULL:
  * there is no helper. */
-static const struct build *give_to_later(struct lineup *lineup, qvt_slice actor_type)
+static const struct build *give_overflow_to_later_version(struct lineup *lineup, qvt_slice actor_type)
 {
     struct build *best = NULL;
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
@@ -245,7 +245,8 @@ struct type_shares type_shares_make(const struct mirror *mirror, const type_stat
     } else if (lineup->size > 0 && reach == TYPE_REACH_ALL && is_guarded) {
         share_overflow(&shares, state, shares_give_to_two(lineup));
     } else if (lineup->size > 0 && reach != TYPE_REACH_STEPS) {
-        share_overflow(&shares, &(const type_state_message){.rollout = 0}, give_to_later(lineup, actor_type));
+        share_overflow(&shares, &(const type_state_message){.rollout = 0},
+                       give_overflow_to_later_version(lineup, actor_type));
     }
 
     shares.size = shares_lasting_size(lineup, size_before);

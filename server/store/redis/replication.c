@@ -82,7 +82,7 @@ static void record_role(struct redis_log *log, const redisReply *role)
 }
 
 /* Returns whether the wait is over, and sets wait->is_replicated. */
-static bool judge_wait(const struct redis_log *log, struct replication_wait *wait, const redisReply *role)
+static bool check_replica_progress(const struct redis_log *log, struct replication_wait *wait, const redisReply *role)
 {
     if (wait->connected_us != log->base.connected_us) {
         return true;
@@ -143,7 +143,7 @@ static void on_role(void *data, const redisReply *role)
         struct replication_wait *wait = LIST_ENTRY(node, struct replication_wait, link);
         const bool is_new = wait->offset < 0;
         node = node->next;
-        if (wait->is_asked && judge_wait(log, wait, role)) {
+        if (wait->is_asked && check_replica_progress(log, wait, role)) {
             list_remove(&wait->link);
             list_push_back(&over, &wait->link);
         } else {
