@@ -112,6 +112,7 @@ static qvt_status status_of_non_grpc_answer(const struct client_response *respon
     return mapping_from_http(code);
 }
 
+/* `qvtctl health` searches the error for "HTTP status 404". */
 static void end_without_grpc_status(struct client_response *response)
 {
     const qvt_status status = status_of_non_grpc_answer(response);
@@ -166,6 +167,7 @@ void client_response_finish(struct client_response *response, qvt_rpc_kind kind,
     if (!response->has_grpc_status) {
         end_without_grpc_status(response);
     } else if (lacks_route(response)) {
+        /* `qvtctl health` searches the error for "grpc-status 12". */
         client_ending_set(&response->ending, QVT_UNAVAILABLE,
                           "the server answered with grpc-status 12 and no message, as a proxy without a route does");
     } else if (response->ending.status == QVT_OK && inside_message) {

@@ -376,6 +376,7 @@ static bool net_conn_read(struct net_conn *conn)
             net_conn_tls_receive(conn, bytes);
         }
     } else if (len == 0 && conn->bytes_received == TLS_ALERT_BYTES && conn->tls == NULL) {
+        /* qvtctl searches the error for "seems to speak TLS", and adds its advice. */
         net_conn_end(conn, QVT_UNAVAILABLE, "closed by the peer, which seems to speak TLS");
     } else if (len == 0) {
         net_conn_end(conn, QVT_UNAVAILABLE, "closed by the peer");

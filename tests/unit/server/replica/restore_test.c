@@ -189,6 +189,24 @@ static void a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_wa
     }
 }
 
+/* Trackers of all releases compare this sentence before they put decisions back. */
+static void a_refill_gives_its_reason_in_the_words_that_other_trackers_compare(void)
+{
+    struct scene scene;
+    struct world third;
+    scene_lose(&scene, 0);
+    lose_again(&scene, &third);
+
+    const struct mirror *mirror = replica_mirror(third.replica);
+    const struct change *refill = mirror_change(mirror, mirror_head(mirror)->revision);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(refill);
+    EXPECT_SLICE(refill->why, "the store was emptied: what a replica had of it, without silos; "
+                              "nobody had reset or deleted the cluster");
+
+    scene_end(&scene);
+    world_deinit(&third);
+}
+
 /* Whether a replica that starts now knows that silos may be missing, and does so for one lease time only. */
 static bool starts_with_doubt(struct world *world)
 {
@@ -438,6 +456,7 @@ static void a_repair_may_fail_while_the_replica_closes(void)
 SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_is_restored),
            SUITE_CASE(a_lost_policy_is_restored_if_a_fail_over_has_closed_the_new_history),
            SUITE_CASE(a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_was_deleted),
+           SUITE_CASE(a_refill_gives_its_reason_in_the_words_that_other_trackers_compare),
            SUITE_CASE(a_replica_that_starts_after_a_loss_waits_for_silos),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
            SUITE_CASE(steps_wait_until_all_trackers_had_time_to_restore_decisions),
