@@ -17,6 +17,7 @@ qvt_library(qvt_generator
         generate.c
         http_rule.c
         model.c
+        model_check.c
         names.c
         record.c
         request.c
