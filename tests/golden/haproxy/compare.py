@@ -82,6 +82,20 @@ def capture(qvtctl, arguments):
         return capture_print_config(command, Path(folder))
 
 
+def without_repeated_lua(files, known_code):
+    """Only the first line of the Lua file depends on the flags. So expected/ keeps the other lines once.
+
+    known_code maps the code of the earlier cases to its file's name. This function adds to it.
+    """
+    name = next(name for name in files if name.endswith(".lua"))
+    first_line, code = files[name].split("\n", 1)
+    if code in known_code:
+        return {**files, name: f"{first_line}\n-- The other lines equal those of {known_code[code]}.\n"}
+
+    known_code[code] = name
+    return files
+
+
 def renew(case, files):
     shutil.rmtree(EXPECTED / case, ignore_errors=True)
     (EXPECTED / case).mkdir(parents=True)
@@ -101,8 +115,10 @@ def main():
         sys.exit(__doc__)
 
     has_differences = False
+    known_code = {}
     for case, arguments in CASES.items():
-        expected, actual = read_files(EXPECTED / case), capture(qvtctl, arguments)
+        expected = read_files(EXPECTED / case)
+        actual = without_repeated_lua(capture(qvtctl, arguments), known_code)
         if flags:
             renew(case, actual)
         elif actual != expected:
