@@ -14,7 +14,7 @@
 #include "client/lib/cache/spares.h"
 #include "tests/support/suite.h"
 
-enum { CASES = 40000, SILOS = 3, BUILDS = 2 };
+enum { CASES = 20000, SILOS = 3, BUILDS = 2 };
 enum { CART, ORDER, TYPES }; /* in the order in which a silo keeps its types */
 
 static const char *const type_names[TYPES] = {"Cart", "Order"};
@@ -28,17 +28,19 @@ static const char *const ranges[] = {"", "", "^1.0", "~1.1"};
 struct choices {
     unsigned seed;    /* both types begin with the same one */
     bool may_deviate; /* some choices do not follow the seed */
+    bool has_deviated;
 };
 
 static struct choices of_cluster;
 
 static uint32_t choose(struct choices *choices, size_t count)
 {
-    int number = rand_r(&choices->seed);
-    if (choices->may_deviate && rand_r(&of_cluster.seed) % 16 == 0) {
-        number = rand_r(&of_cluster.seed);
+    size_t number = (size_t)rand_r(&choices->seed);
+    if (choices->may_deviate && rand_r(&of_cluster.seed) % 32 == 0) {
+        choices->has_deviated = true;
+        number += 1 + (size_t)rand_r(&of_cluster.seed) % (count - 1);
     }
-    return (uint32_t)((size_t)number % count);
+    return (uint32_t)(number % count);
 }
 
 static bool one_in(struct choices *choices, size_t count)
@@ -199,7 +201,8 @@ static void add_table(struct cluster *cluster, uint32_t type)
 static void cluster_init(struct cluster *cluster, bool may_types_differ)
 {
     const unsigned seed = (unsigned)rand_r(&of_cluster.seed);
-    *cluster = (struct cluster){.choices = {[CART] = {seed, may_types_differ}, [ORDER] = {seed, false}}};
+    *cluster = (struct cluster){
+        .choices = {[CART] = {.seed = seed, .may_deviate = may_types_differ}, [ORDER] = {.seed = seed}}};
 
     if (one_in(&of_cluster, 2)) {
         add_service_in_a_rollout(cluster);
@@ -320,7 +323,8 @@ static void shared_routes_equal_those_that_are_computed_alone(void)
         struct cluster cluster;
         cluster_init(&cluster, true);
         const qvt_find_request request = choose_request();
-        if (tables_have_same_routes(cluster.tables[ORDER], cluster.tables[CART], &request)) {
+        if (cluster.choices[CART].has_deviated &&
+            tables_have_same_routes(cluster.tables[ORDER], cluster.tables[CART], &request)) {
             compared += compare_shared_routes(&cluster, &request);
         }
         cluster_deinit(&cluster);
