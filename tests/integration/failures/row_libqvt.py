@@ -26,8 +26,11 @@ def table_scene(case, cell, caller_count=4):
     else:
         fault, requests = None, {case: 1 / 15, "search easy": 2 / 15}
 
+    # A hang counts only after 30 s, so its first step must last longer.
+    steps = "50%:60s,100%:10s" if case == Fault.HANG else "50%:30s,100%:10s"
+
     callers = Callers(caller_count, rate=25 * caller_count, wait_s=5, requests=requests)
-    return ActorScene(cell, fault, callers=callers, silos=1, reports_starts=True, steps="50%:30s,100%:10s", limit_s=300)
+    return ActorScene(cell, fault, callers=callers, silos=1, reports_starts=True, steps=steps, limit_s=300)
 
 
 TABLE_VARIANTS = {
