@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "server/api/handlers.h"
-#include "tests/simulation/upgrade_ask.h"
+#include "tests/simulation/upgrade_request.h"
 #include "tests/simulation/world.h"
 
 enum { ARENA_MAX = 1 << 18, TYPES = 2, BUSY_ACTORS = 1000 };

@@ -4,7 +4,7 @@
 #       The simulation with a copy of the file, in which <to> replaces <from>. The file must have <from> exactly once.
 #       The arguments go to the simulation, and some story must then break a rule. No product has the copy.
 
-qvt_mutant(lost_compare tests/simulation/server.c
+qvt_mutant(lost_compare tests/simulation/store_model.c
     "if (!position_equal(append->expected, &server->primary.head)) {"
     "if (append->expected == NULL) {")
 qvt_mutant(expiry_without_condition server/replica/commit.c

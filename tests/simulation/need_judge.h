@@ -5,7 +5,7 @@
 #define QVT_TESTS_SIMULATION_NEED_JUDGE_H
 
 #include "server/record/change.h"
-#include "tests/simulation/asker.h"
+#include "tests/simulation/version_caller.h"
 #include "tests/simulation/service_judge.h"
 
 #define NEED_JUDGE_REQUESTS 1024u

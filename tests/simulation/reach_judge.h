@@ -3,7 +3,7 @@
 #ifndef QVT_TESTS_SIMULATION_REACH_JUDGE_H
 #define QVT_TESTS_SIMULATION_REACH_JUDGE_H
 
-#include "tests/simulation/sender.h"
+#include "tests/simulation/retrying_caller.h"
 
 /* Without faults, trackers must stop an unreachable build in this time. A caller may avoid its silos for 80 s before
  * the complaint, and again before the repeat. The rest is for the next calls and for the reports. */

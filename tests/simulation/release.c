@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/simulation/upgrade_ask.h"
+#include "tests/simulation/upgrade_request.h"
 #include "tests/simulation/world.h"
 
 enum { TURN_US = 250000, HANG_US = 3000000, ACTORS = 10000, REPLICAS_MAX = 20 };

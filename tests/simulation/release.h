@@ -5,7 +5,7 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/record/change.h"
 #include "tests/simulation/deployment.h"
-#include "tests/simulation/releaser.h"
+#include "tests/simulation/release_operator.h"
 
 #define RELEASE_TYPE "A"
 

@@ -5,7 +5,7 @@
 
 #include "server/record/change.h"
 #include "tests/simulation/decision_judge.h"
-#include "tests/simulation/server.h"
+#include "tests/simulation/store_model.h"
 #include "tests/simulation/team.h"
 
 #define SERVICE_JUDGE_TEAMS 2u

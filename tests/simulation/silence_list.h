@@ -3,7 +3,7 @@
 #define QVT_TESTS_SIMULATION_SILENCE_LIST_H
 
 #include "rules/silence.h"
-#include "tests/simulation/follower.h"
+#include "tests/simulation/watch_client.h"
 
 struct noted_silence {
     uint64_t incarnation;

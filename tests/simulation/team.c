@@ -5,7 +5,7 @@
 
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/record/silo_view.h"
-#include "tests/simulation/upgrade_ask.h"
+#include "tests/simulation/upgrade_request.h"
 #include "tests/simulation/world.h"
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name

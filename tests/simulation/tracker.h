@@ -4,7 +4,7 @@
 #define QVT_TESTS_SIMULATION_TRACKER_H
 
 #include "server/api/api.h"
-#include "tests/simulation/link.h"
+#include "tests/simulation/store_link.h"
 
 struct world;
 

@@ -3,7 +3,7 @@
 #define QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 
 #include "server/record/change.h"
-#include "tests/simulation/caller.h"
+#include "tests/simulation/caching_caller.h"
 
 struct world;
 struct tracker;

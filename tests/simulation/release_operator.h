@@ -1,8 +1,8 @@
 /* The operator of a release. It starts the rollout and changes the image, and it undoes that after a rollback. In between it may
  * pause the rollout, roll it back, and cordon or drain pods. It never advances the rollout, and never accepts a bad version.
  * In an automatic release it sets a policy with steps and starts nothing. It may then send a fix after the new version. */
-#ifndef QVT_TESTS_SIMULATION_RELEASER_H
-#define QVT_TESTS_SIMULATION_RELEASER_H
+#ifndef QVT_TESTS_SIMULATION_RELEASE_OPERATOR_H
+#define QVT_TESTS_SIMULATION_RELEASE_OPERATOR_H
 
 #include "tests/simulation/call.h"
 

@@ -1,4 +1,4 @@
-#include "tests/simulation/judge.h"
+#include "tests/simulation/log_judge.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* One replica's way to the shared store: the store interface over a network that delays, loses and is cut. */
-#ifndef QVT_TESTS_SIMULATION_LINK_H
-#define QVT_TESTS_SIMULATION_LINK_H
+#ifndef QVT_TESTS_SIMULATION_STORE_LINK_H
+#define QVT_TESTS_SIMULATION_STORE_LINK_H
 
 #include "server/store/store_base.h"
-#include "tests/simulation/server.h"
+#include "tests/simulation/store_model.h"
 #include "tests/simulation/timeline.h"
 
 struct world;

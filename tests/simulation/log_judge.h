@@ -1,6 +1,6 @@
 /* The rules that hold at every step, whatever fails: what the log takes, what mirrors show, what clients are told. */
-#ifndef QVT_TESTS_SIMULATION_JUDGE_H
-#define QVT_TESTS_SIMULATION_JUDGE_H
+#ifndef QVT_TESTS_SIMULATION_LOG_JUDGE_H
+#define QVT_TESTS_SIMULATION_LOG_JUDGE_H
 
 #include "server/record/change.h"
 #include "tests/simulation/call.h"

@@ -1,7 +1,7 @@
 /* Callers that send each call to a silo of a service, and may get no answer. They pick silos as libqvt does: they avoid
  * silent silos, and take a proven build while all silos of a route are silent. They read the silos from the store. */
-#ifndef QVT_TESTS_SIMULATION_SENDER_H
-#define QVT_TESTS_SIMULATION_SENDER_H
+#ifndef QVT_TESTS_SIMULATION_RETRYING_CALLER_H
+#define QVT_TESTS_SIMULATION_RETRYING_CALLER_H
 
 #include "tests/simulation/service_judge.h"
 #include "tests/simulation/silence_list.h"

@@ -1,4 +1,4 @@
-#include "tests/simulation/link.h"
+#include "tests/simulation/store_link.h"
 
 #include <stdlib.h>
 #include <string.h>

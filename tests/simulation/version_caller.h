@@ -1,7 +1,7 @@
 /* A caller that names the version that it needs. It is an outside program, or a silo of the service `front`. It asks
  * any tracker again and again, and may be quiet for minutes in between. */
-#ifndef QVT_TESTS_SIMULATION_ASKER_H
-#define QVT_TESTS_SIMULATION_ASKER_H
+#ifndef QVT_TESTS_SIMULATION_VERSION_CALLER_H
+#define QVT_TESTS_SIMULATION_VERSION_CALLER_H
 
 #include "tests/simulation/team.h"
 

@@ -1,4 +1,4 @@
-#include "tests/simulation/operator.h"
+#include "tests/simulation/upgrade_operator.h"
 
 #include <stdio.h>
 #include <string.h>

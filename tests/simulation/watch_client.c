@@ -1,4 +1,4 @@
-#include "tests/simulation/follower.h"
+#include "tests/simulation/watch_client.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* The rules about rollouts that start by themselves and replace each other (tests/simulation/README.md). */
-#ifndef QVT_TESTS_SIMULATION_BUILD_JUDGE_H
-#define QVT_TESTS_SIMULATION_BUILD_JUDGE_H
+#ifndef QVT_TESTS_SIMULATION_AUTO_ROLLOUT_JUDGE_H
+#define QVT_TESTS_SIMULATION_AUTO_ROLLOUT_JUDGE_H
 
 #include "server/record/change.h"
 #include "tests/simulation/deployment.h"

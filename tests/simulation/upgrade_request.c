@@ -1,4 +1,4 @@
-#include "tests/simulation/upgrade_ask.h"
+#include "tests/simulation/upgrade_request.h"
 
 #include "server/api/handlers.h"
 

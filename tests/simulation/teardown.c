@@ -1,6 +1,6 @@
 /* Each step follows a fresh look with ListServices, as in client/qvtctl/release/teardown.c. The silos and their drains
  * are read from the store itself, in the place of linearizable reads. */
-#include "tests/simulation/pipeline.h"
+#include "tests/simulation/teardown.h"
 
 #include <stdio.h>
 #include <string.h>

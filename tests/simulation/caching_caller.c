@@ -1,4 +1,4 @@
-#include "tests/simulation/caller.h"
+#include "tests/simulation/caching_caller.h"
 
 #include <stdio.h>
 #include <string.h>

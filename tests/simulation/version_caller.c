@@ -1,4 +1,4 @@
-#include "tests/simulation/asker.h"
+#include "tests/simulation/version_caller.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "tests/simulation/sender.h"
+#include "tests/simulation/retrying_caller.h"
 
 #include "rules/routes.h"
 #include "tests/simulation/world.h"

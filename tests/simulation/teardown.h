@@ -1,8 +1,8 @@
 /* The part of `qvtctl release` that gets rid of the builds that have lost. Among plain processes, it drains and stops
  * them. On Kubernetes, it undoes the deployment of a rejected build. It runs again and again, and a run may be
  * interrupted. */
-#ifndef QVT_TESTS_SIMULATION_PIPELINE_H
-#define QVT_TESTS_SIMULATION_PIPELINE_H
+#ifndef QVT_TESTS_SIMULATION_TEARDOWN_H
+#define QVT_TESTS_SIMULATION_TEARDOWN_H
 
 #include "tests/simulation/team.h"
 

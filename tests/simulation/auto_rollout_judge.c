@@ -1,4 +1,4 @@
-#include "tests/simulation/build_judge.h"
+#include "tests/simulation/auto_rollout_judge.h"
 
 #include <string.h>
 

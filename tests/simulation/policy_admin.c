@@ -1,4 +1,4 @@
-#include "tests/simulation/admin.h"
+#include "tests/simulation/policy_admin.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The requests of operators and callers that have to do with upgrades. */
-#ifndef QVT_TESTS_SIMULATION_UPGRADE_ASK_H
-#define QVT_TESTS_SIMULATION_UPGRADE_ASK_H
+#ifndef QVT_TESTS_SIMULATION_UPGRADE_REQUEST_H
+#define QVT_TESTS_SIMULATION_UPGRADE_REQUEST_H
 
 #include "tests/simulation/call.h"
 

@@ -1,7 +1,7 @@
 /* A program that calls actors. It asks a replica where each of them is, keeps the answer for the cache time, and calls the
  * silo. */
-#ifndef QVT_TESTS_SIMULATION_CALLER_H
-#define QVT_TESTS_SIMULATION_CALLER_H
+#ifndef QVT_TESTS_SIMULATION_CACHING_CALLER_H
+#define QVT_TESTS_SIMULATION_CACHING_CALLER_H
 
 #include "tests/simulation/call.h"
 

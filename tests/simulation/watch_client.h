@@ -1,7 +1,7 @@
 /* A client that watches a cluster through one replica after the other, resumes where it stood, and keeps a view of the
  * records. */
-#ifndef QVT_TESTS_SIMULATION_FOLLOWER_H
-#define QVT_TESTS_SIMULATION_FOLLOWER_H
+#ifndef QVT_TESTS_SIMULATION_WATCH_CLIENT_H
+#define QVT_TESTS_SIMULATION_WATCH_CLIENT_H
 
 #include "base/list.h"
 #include "qvt/blob.h"

@@ -1,6 +1,6 @@
 /* Somebody who reads and sets policies through any replica, guarded by etags, and trusts what he was told last. */
-#ifndef QVT_TESTS_SIMULATION_ADMIN_H
-#define QVT_TESTS_SIMULATION_ADMIN_H
+#ifndef QVT_TESTS_SIMULATION_POLICY_ADMIN_H
+#define QVT_TESTS_SIMULATION_POLICY_ADMIN_H
 
 #include "tests/simulation/call.h"
 

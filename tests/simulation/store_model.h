@@ -1,7 +1,7 @@
 /* The model of the store that replicas share: what its script does, atomically, on one primary with a standby behind it
  * (tests/simulation/README.md). It knows nothing of networks. */
-#ifndef QVT_TESTS_SIMULATION_SERVER_H
-#define QVT_TESTS_SIMULATION_SERVER_H
+#ifndef QVT_TESTS_SIMULATION_STORE_MODEL_H
+#define QVT_TESTS_SIMULATION_STORE_MODEL_H
 
 #include "base/list.h"
 #include "server/record/history.h"

@@ -1,4 +1,4 @@
-#include "tests/simulation/server.h"
+#include "tests/simulation/store_model.h"
 
 #include <stdlib.h>
 #include <string.h>

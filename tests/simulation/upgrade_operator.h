@@ -1,7 +1,7 @@
 /* Somebody who upgrades the cluster: starts, pauses, resumes, advances and rolls back rollouts, drains silos, and asks whether
  * silos may stop and which versions are still needed. */
-#ifndef QVT_TESTS_SIMULATION_OPERATOR_H
-#define QVT_TESTS_SIMULATION_OPERATOR_H
+#ifndef QVT_TESTS_SIMULATION_UPGRADE_OPERATOR_H
+#define QVT_TESTS_SIMULATION_UPGRADE_OPERATOR_H
 
 #include "tests/simulation/call.h"
 

@@ -1,4 +1,4 @@
-#include "tests/simulation/releaser.h"
+#include "tests/simulation/release_operator.h"
 
 #include <stdio.h>
 #include <string.h>
