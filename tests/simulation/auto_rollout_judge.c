@@ -13,13 +13,13 @@ static enum proto_rollout_state state_of(const rollout_message *rollout)
     return (enum proto_rollout_state)rollout->state;
 }
 
-static const rollout_message *stored_to(const struct build_judge *judge, const char *version)
+static const rollout_message *stored_to(const struct auto_rollout_judge *judge, const char *version)
 {
     return release_rollout_to(&judge->world->release, release_minor(version));
 }
 
 /* Rule: a version gets one rollout. If that was replaced or undone, only a new process may start another. */
-static void check_start(struct build_judge *judge, const rollout_message *rollout)
+static void check_start(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const rollout_message *earlier = stored_to(judge, rollout->target_version);
     const unsigned minor = release_minor(rollout->target_version);
@@ -33,9 +33,9 @@ static void check_start(struct build_judge *judge, const rollout_message *rollou
     }
 }
 
-static void note_process(struct build_judge *judge, const struct mirror_silo *silo)
+static void note_process(struct auto_rollout_judge *judge, const struct mirror_silo *silo)
 {
-    const struct image *stored = server_record(&judge->world->server, RECORD_KIND_SILO, silo->id);
+    const struct image *stored = store_model_record(&judge->world->store, RECORD_KIND_SILO, silo->id);
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
     if (silo_view_next_version(&versions, &offer) &&
@@ -45,7 +45,7 @@ static void note_process(struct build_judge *judge, const struct mirror_silo *si
 }
 
 /* Rule: only a higher version replaces a rollout, and never a paused one. */
-static void check_replacement(struct build_judge *judge, const rollout_message *before)
+static void check_replacement(struct auto_rollout_judge *judge, const rollout_message *before)
 {
     judge->replaced++;
     if (state_of(before) == ROLLOUT_STATE_PAUSED || release_minor(before->target_version) == FIX_MINOR) {
@@ -54,7 +54,7 @@ static void check_replacement(struct build_judge *judge, const rollout_message *
 }
 
 /* Once a step has passed, the share may grow up to that of the next step. It stays if a crash begins the step again. */
-static void note_share(struct build_judge *judge, const rollout_message *rollout)
+static void note_share(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const step_state_message *step = rollout->step_state;
     bool grows = step != NULL && step->step == rollout->step && step->passed && rollout->step + 1 < rollout->n_steps;
@@ -63,12 +63,12 @@ static void note_share(struct build_judge *judge, const rollout_message *rollout
     *allowed = share > *allowed ? share : *allowed;
 }
 
-static uint32_t count_living(const struct build_judge *judge, const char *version)
+static uint32_t count_living(const struct auto_rollout_judge *judge, const char *version)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     uint32_t count = 0;
-    for (size_t i = 0; i < truth->record_count; i++) {
-        const struct mirror_silo *silo = image_silo(truth->records[i]);
+    for (size_t i = 0; i < node->record_count; i++) {
+        const struct mirror_silo *silo = image_silo(node->records[i]);
         qvt_slice versions = silo_lives(silo) ? silo->versions : qvt_slice_make(NULL, 0);
         struct silo_view_version offer;
         count += silo_view_next_version(&versions, &offer) && qvt_slice_equal(offer.text, qvt_slice_text(version));
@@ -77,7 +77,7 @@ static uint32_t count_living(const struct build_judge *judge, const char *versio
 }
 
 /* Rule: between two steps, the share grows only as far as the target's silos can carry it. The limit of load would hide this from finds. */
-static void check_growth(struct build_judge *judge, const rollout_message *rollout)
+static void check_growth(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
     const rollout_message *before = stored_to(judge, rollout->target_version);
@@ -92,7 +92,7 @@ static void check_growth(struct build_judge *judge, const rollout_message *rollo
     }
 }
 
-void build_judge_append(struct build_judge *judge, const struct change *change)
+void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
@@ -105,8 +105,8 @@ void build_judge_append(struct build_judge *judge, const struct change *change)
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_start(judge, rollout);
         } else if (state_of(rollout) == ROLLOUT_STATE_REPLACED && !change_restores(change)) {
-            check_replacement(judge, image_message(server_record(&judge->world->server, RECORD_KIND_ROLLOUT,
-                                                                 image_key(change->puts[i]))));
+            check_replacement(judge, image_message(store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT,
+                                                                      image_key(change->puts[i]))));
         }
         note_share(judge, rollout);
         if (!change_restores(change)) {
@@ -120,28 +120,28 @@ void build_judge_append(struct build_judge *judge, const struct change *change)
 }
 
 /* Rule: the change that starts a rollout closes the one that it replaces. */
-void build_judge_changed(struct build_judge *judge)
+void auto_rollout_judge_changed(struct auto_rollout_judge *judge)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     unsigned open = 0;
-    for (size_t i = 0; i < truth->record_count; i++) {
-        open += image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT &&
-                rollout_is_open(state_of(image_message(truth->records[i])));
+    for (size_t i = 0; i < node->record_count; i++) {
+        open += image_kind(node->records[i]) == RECORD_KIND_ROLLOUT &&
+                rollout_is_open(state_of(image_message(node->records[i])));
     }
     if (open > 1) {
         BROKEN(judge, "%u rollouts of one actor type are open", open);
     }
     /* A loss of data may bring the shares of an earlier shortage back. */
-    if (judge->was_short && judge->world->server.lost_us == judge->world->timeline.now_us) {
+    if (judge->was_short && judge->world->store.lost_us == judge->world->timeline.now_us) {
         judge->short_us = judge->world->timeline.now_us;
     }
-    build_judge_turn(judge);
+    auto_rollout_judge_turn(judge);
 }
 
 /* ---- where actors go ---- */
 
 /* The target of the last rollout that completed, or else the first version. */
-static unsigned proven_minor(const struct build_judge *judge)
+static unsigned proven_minor(const struct auto_rollout_judge *judge)
 {
     for (unsigned minor = FIX_MINOR; minor > OLD_MINOR; minor--) {
         const rollout_message *rollout = release_rollout_to(&judge->world->release, minor);
@@ -152,53 +152,53 @@ static unsigned proven_minor(const struct build_judge *judge)
     return OLD_MINOR;
 }
 
-void build_judge_turn(struct build_judge *judge)
+void auto_rollout_judge_turn(struct auto_rollout_judge *judge)
 {
     const struct world *world = judge->world;
     const Quark__Version__V1__ActorTypeState *state = release_type_state(&world->release);
     char version[16];
-    ask_version(version, proven_minor(judge));
+    format_version(version, proven_minor(judge));
     const uint32_t silos = upgrade_judge_eligible(&world->upgrades, RELEASE_TYPE, version);
     const uint32_t target =
         state == NULL ? 0 : upgrade_judge_eligible(&world->upgrades, RELEASE_TYPE, state->target_version);
     if (silos == 0 || (state != NULL && WORLD_MAX_LOAD * silos < (target > state->size ? target : state->size))) {
         judge->short_us = world->timeline.now_us;
         judge->was_short |= state != NULL && state->target_version[0] != '\0';
-    } else if (decision_judge_may_have_followed(&world->decisions, judge->short_us)) {
+    } else if (decision_judge_shares_are_due(&world->decisions, judge->short_us)) {
         judge->short_us = 0;
     }
 }
 
 /* Rule: while the proven version can carry all actors, a newer one gets only the actors within the share of its open rollout. */
-static void check_actor(struct build_judge *judge, const struct ask *ask, const char *version)
+static void check_actor(struct auto_rollout_judge *judge, const struct call_args *args, const char *version)
 {
     const rollout_message *rollout = stored_to(judge, version);
     const unsigned proven = proven_minor(judge);
     if (release_minor(version) <= proven || judge->short_us != 0) {
         return;
     }
-    const uint32_t slot = rollout_slot(qvt_slice_text(ask->key), qvt_slice_text(ask->actor_id));
+    const uint32_t slot = rollout_slot(qvt_slice_text(args->key), qvt_slice_text(args->actor_id));
     if (rollout == NULL || !rollout_is_open(state_of(rollout))) {
-        BROKEN(judge, "actor %s goes to %s, which has no open rollout", ask->actor_id, version);
+        BROKEN(judge, "actor %s goes to %s, which has no open rollout", args->actor_id, version);
     } else if (!rollout_takes(rollout->number, judge->allowed[release_minor(version)], slot)) {
-        BROKEN(judge, "actor %s goes to %s beyond the share of step %u", ask->actor_id, version, rollout->step);
+        BROKEN(judge, "actor %s goes to %s beyond the share of step %u", args->actor_id, version, rollout->step);
     } else {
         judge->found++;
     }
 }
 
 /* The judge has only the store's newest records, so it leaves out answers about earlier ones. */
-void build_judge_found(struct build_judge *judge, const struct ask *ask, const struct reply *reply)
+void auto_rollout_judge_found(struct auto_rollout_judge *judge, const struct call_args *args, const struct reply *reply)
 {
     const struct world *world = judge->world;
-    if (!position_equal(&reply->position, &world->server.primary.head) || !release_has_policy(&world->release)) {
+    if (!position_equal(&reply->position, &world->store.primary.head) || !release_has_policy(&world->release)) {
         return;
     }
     Quark__Version__V1__FindCompatibleSilosResponse *answer =
         quark__version__v1__find_compatible_silos_response__unpack(NULL, reply->answer.len, reply->answer.data);
     QVT_ASSERT(answer != NULL);
     if (answer->n_silos > 0) {
-        check_actor(judge, ask, answer->silos[0]->version);
+        check_actor(judge, args, answer->silos[0]->version);
     }
     quark__version__v1__find_compatible_silos_response__free_unpacked(answer, NULL);
 }

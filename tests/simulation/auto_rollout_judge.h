@@ -5,7 +5,7 @@
 #include "server/record/change.h"
 #include "tests/simulation/deployment.h"
 
-struct build_judge {
+struct auto_rollout_judge {
     struct world *world;
     uint32_t allowed[MINORS]; /* the highest share that the steps of the version's rollout have allowed so far */
     bool was_frozen[MINORS];  /* when it was last open. If it was then replaced or undone, the version is rejected */
@@ -19,15 +19,16 @@ struct build_judge {
 };
 
 /* The primary is about to make this change. */
-void build_judge_append(struct build_judge *judge, const struct change *change);
+void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct change *change);
 
 /* The primary has made a change, or its data is another one. */
-void build_judge_changed(struct build_judge *judge);
+void auto_rollout_judge_changed(struct auto_rollout_judge *judge);
 
 /* Call it several times a second. */
-void build_judge_turn(struct build_judge *judge);
+void auto_rollout_judge_turn(struct auto_rollout_judge *judge);
 
 /* A tracker has answered where an actor of the release's type is. */
-void build_judge_found(struct build_judge *judge, const struct ask *ask, const struct reply *reply);
+void auto_rollout_judge_found(struct auto_rollout_judge *judge, const struct call_args *args,
+                              const struct reply *reply);
 
 #endif

@@ -8,7 +8,7 @@
 #define CALLER_ACTORS 6u
 
 /* The silo of an actor, as an answer said. */
-struct caller_place {
+struct cached_location {
     char silo_id[16]; /* "": not known */
     uint64_t incarnation;
     struct position position; /* of the answer */
@@ -16,21 +16,21 @@ struct caller_place {
     int64_t until_us; /* the answer is kept until then */
 };
 
-struct caller {
+struct caching_caller {
     struct world *world;
     char name[8];
     char type;
     bool has_version; /* it names the version 1.MINOR.0 */
     unsigned minor;
     int64_t stops_us; /* it asks nothing more then */
-    struct caller_place places[CALLER_ACTORS];
+    struct cached_location places[CALLER_ACTORS];
     unsigned actor; /* that it asks for */
     unsigned endpoint;
-    uint64_t boot; /* of the replica that it asks */
+    uint64_t process; /* of the replica that it asks */
     struct call *call;
     struct event next;
 };
 
-void caller_init(struct caller *caller, struct world *world, unsigned index);
+void caching_caller_init(struct caching_caller *caller, struct world *world, unsigned index);
 
 #endif

@@ -26,7 +26,7 @@ union request {
     Quark__Version__V1__MoveActorRequest move_actor;
 };
 
-enum place { PLACE_AWAY, PLACE_SERVED, PLACE_BACK };
+enum stage { STAGE_TO_TRACKER, STAGE_IN_HANDLER, STAGE_TO_CLIENT };
 
 struct call {
     qvt_rpc_unary unary; /* first */
@@ -34,12 +34,12 @@ struct call {
     struct event timeout;
     struct world *world;
     struct tracker *tracker;
-    uint64_t boot; /* of the process that has it */
-    enum place place;
-    bool waited_for; /* by the client */
-    bool owed;       /* it travels, or the handler owes an answer */
-    struct ask ask;
-    struct witness witness;
+    uint64_t process; /* of the process that has it */
+    enum stage stage;
+    bool waited_for;   /* by the client */
+    bool is_in_flight; /* it travels, or the handler owes an answer */
+    struct call_args args;
+    struct store_state at_send;
     int64_t sent_us;
     call_on_end on_end;
     void *data;
@@ -48,7 +48,7 @@ struct call {
     qvt_error error;
     union request request;
     ProtobufCMessage *decoded; /* of ask.encoded or ask.claim; may be NULL */
-    struct upgrade_ask upgrade;
+    struct upgrade_request upgrade;
     char version[16];
     char service[16];
     char build_id[16];
@@ -67,17 +67,17 @@ struct call {
     Quark__Version__V1__RegisterSiloVersionsRequest__ActorTypeVersionsEntry *versions_entries[TYPES];
 };
 
-bool ask_is_write(const struct ask *ask)
+bool call_is_write(const struct call_args *args)
 {
-    return ask->kind < ASK_GET_SILO && ask->kind != ASK_HEARTBEAT;
+    return args->kind < CALL_GET_SILO && args->kind != CALL_HEARTBEAT;
 }
 
-void ask_version(char out[16], unsigned minor)
+void format_version(char out[16], unsigned minor)
 {
     (void)snprintf(out, 16, "1.%u.0", minor % 1000);
 }
 
-void ask_build_id(char out[16], unsigned number)
+void format_build_id(char out[16], unsigned number)
 {
     (void)snprintf(out, 16, "%02x%c%04x", (number * 157 + 90) % 256, 'a' + number, number * 40503 % 65536);
 }
@@ -86,8 +86,8 @@ void ask_build_id(char out[16], unsigned number)
 
 static void fill_version(struct call *call)
 {
-    const unsigned minor = call->ask.minor;
-    ask_version(call->version, call->ask.service == NULL ? minor : ask_build_minor(minor));
+    const unsigned minor = call->args.minor;
+    format_version(call->version, call->args.service == NULL ? minor : build_minor_of(minor));
 }
 
 static void fill_versions(struct call *call)
@@ -96,14 +96,14 @@ static void fill_versions(struct call *call)
     size_t count = 0;
     fill_version(call);
     for (unsigned i = 0; i < TYPES; i++) {
-        if ((call->ask.types >> i & 1u) == 0) {
+        if ((call->args.types >> i & 1u) == 0) {
             continue;
         }
         quark__version__v1__assembly_version_info__init(&call->info[i]);
         quark__version__v1__silo_info__actor_type_versions_entry__init(&call->entry[i]);
         quark__version__v1__register_silo_versions_request__actor_type_versions_entry__init(&call->versions_entry[i]);
         call->info[i].version = call->version;
-        call->info[i].homed = (Quark__Version__V1__Homed)call->ask.homed;
+        call->info[i].homed = (Quark__Version__V1__Homed)call->args.homed;
         call->entry[i].key = call->versions_entry[i].key = names[i];
         call->entry[i].value = call->versions_entry[i].value = &call->info[i];
         call->entries[count] = &call->entry[i];
@@ -113,9 +113,9 @@ static void fill_versions(struct call *call)
     call->silo.n_actor_type_versions = count;
 }
 
-static const void *decode(struct call *call, const ProtobufCMessageDescriptor *type)
+static const void *decode_request(struct call *call, const ProtobufCMessageDescriptor *type)
 {
-    call->decoded = protobuf_c_message_unpack(type, NULL, call->ask.encoded.len, call->ask.encoded.data);
+    call->decoded = protobuf_c_message_unpack(type, NULL, call->args.encoded.len, call->args.encoded.data);
     QVT_ASSERT(call->decoded != NULL);
     return call->decoded;
 }
@@ -123,20 +123,20 @@ static const void *decode(struct call *call, const ProtobufCMessageDescriptor *t
 static void fill_move(struct call *call)
 {
     static char actor_type[] = HOMED_TYPE;
-    if (call->ask.kind == ASK_END_MOVES) {
+    if (call->args.kind == CALL_END_MOVES) {
         Quark__Version__V1__EndMovesRequest *request = &call->request.end_moves;
-        memcpy(request, decode(call, &quark__version__v1__end_moves_request__descriptor), sizeof *request);
+        memcpy(request, decode_request(call, &quark__version__v1__end_moves_request__descriptor), sizeof *request);
         request->actor_type = actor_type;
-        request->silo_id = call->ask.key;
-        request->incarnation = call->ask.incarnation;
+        request->silo_id = call->args.key;
+        request->incarnation = call->args.incarnation;
     } else {
         Quark__Version__V1__MoveActorRequest *request = &call->request.move_actor;
         quark__version__v1__move_actor_request__init(request);
         request->actor_type = actor_type;
-        request->actor_id = call->ask.actor_id;
-        request->to_silo_id = call->ask.key;
-        request->cancel = call->ask.key[0] == '\0';
-        request->request_id = call->ask.request_id;
+        request->actor_id = call->args.actor_id;
+        request->to_silo_id = call->args.key;
+        request->cancel = call->args.key[0] == '\0';
+        request->request_id = call->args.request_id;
     }
 }
 
@@ -147,67 +147,67 @@ static void fill_register(struct call *call)
     quark__version__v1__register_silo_request__init(request);
     quark__version__v1__held_incarnation__init(&call->held);
     google__protobuf__duration__init(&call->lease);
-    if (call->ask.homed != 0) {
-        memcpy(request, decode(call, request->base.descriptor), sizeof *request);
-        call->silo.peer_port = call->ask.port;
-        call->silo.peer_certificate = call->ask.key;
-        call->held.lapsed = call->ask.has_lapsed;
+    if (call->args.homed != 0) {
+        memcpy(request, decode_request(call, request->base.descriptor), sizeof *request);
+        call->silo.peer_port = call->args.port;
+        call->silo.peer_certificate = call->args.key;
+        call->held.lapsed = call->args.has_lapsed;
     }
-    if (call->ask.service != NULL) {
-        (void)snprintf(call->service, sizeof call->service, "%s", call->ask.service);
-        ask_build_id(call->build_id, call->ask.minor);
+    if (call->args.service != NULL) {
+        (void)snprintf(call->service, sizeof call->service, "%s", call->args.service);
+        format_build_id(call->build_id, call->args.minor);
         call->silo.service = call->service;
         call->silo.build_id = call->build_id;
-        request->claim = quark__version__v1__build_claim__unpack(NULL, call->ask.claim.len, call->ask.claim.bytes);
+        request->claim = quark__version__v1__build_claim__unpack(NULL, call->args.claim.len, call->args.claim.bytes);
         QVT_ASSERT(request->claim != NULL && call->decoded == NULL);
         call->decoded = &request->claim->base;
     }
     fill_versions(call);
-    call->lease.seconds = call->ask.ttl_ms / 1000;
-    call->lease.nanos = (int32_t)(call->ask.ttl_ms % 1000) * 1000000;
-    call->silo.silo_id = call->ask.key;
+    call->lease.seconds = call->args.ttl_ms / 1000;
+    call->lease.nanos = (int32_t)(call->args.ttl_ms % 1000) * 1000000;
+    call->silo.silo_id = call->args.key;
     call->silo.address = address;
-    call->silo.port = call->ask.port;
+    call->silo.port = call->args.port;
     call->silo.lease_ttl = &call->lease;
-    call->held.incarnation = call->ask.held;
-    call->held.store_id = call->ask.held_store_id;
+    call->held.incarnation = call->args.held;
+    call->held.store_id = call->args.held_store_id;
     request->silo = &call->silo;
-    request->held = call->ask.held != 0 ? &call->held : NULL;
-    request->instance_id = (ProtobufCBinaryData){sizeof call->ask.instance, call->ask.instance};
-    request->request_id = call->ask.request_id;
-    request->if_match = call->ask.if_match;
+    request->held = call->args.held != 0 ? &call->held : NULL;
+    request->instance_id = (ProtobufCBinaryData){sizeof call->args.instance, call->args.instance};
+    request->request_id = call->args.request_id;
+    request->if_match = call->args.if_match;
 }
 
 static void fill_silo_write(struct call *call)
 {
-    if (call->ask.kind == ASK_VERSIONS) {
+    if (call->args.kind == CALL_VERSIONS) {
         Quark__Version__V1__RegisterSiloVersionsRequest *request = &call->request.versions;
         quark__version__v1__register_silo_versions_request__init(request);
         fill_versions(call);
-        request->silo_id = call->ask.key;
-        request->incarnation = call->ask.incarnation;
+        request->silo_id = call->args.key;
+        request->incarnation = call->args.incarnation;
         request->actor_type_versions = call->versions_entries;
         request->n_actor_type_versions = call->silo.n_actor_type_versions;
-        request->request_id = call->ask.request_id;
-        request->if_match = call->ask.if_match;
-    } else if (call->ask.kind == ASK_UPDATE) {
+        request->request_id = call->args.request_id;
+        request->if_match = call->args.if_match;
+    } else if (call->args.kind == CALL_UPDATE) {
         Quark__Version__V1__UpdateSiloRequest *request = &call->request.update;
         quark__version__v1__update_silo_request__init(request);
-        call->silo.port = call->ask.port;
-        call->silo.scheduling = (Quark__Version__V1__Scheduling)call->ask.scheduling;
-        request->silo_id = call->ask.key;
+        call->silo.port = call->args.port;
+        call->silo.scheduling = (Quark__Version__V1__Scheduling)call->args.scheduling;
+        request->silo_id = call->args.key;
         request->silo = &call->silo;
-        request->incarnation = call->ask.incarnation;
-        request->request_id = call->ask.request_id;
-        request->if_match = call->ask.if_match;
+        request->incarnation = call->args.incarnation;
+        request->request_id = call->args.request_id;
+        request->if_match = call->args.if_match;
     } else {
         Quark__Version__V1__UnregisterSiloRequest *request = &call->request.unregister;
         quark__version__v1__unregister_silo_request__init(request);
-        request->homes_ended = call->ask.homed != 0 && call->ask.is_empty;
-        request->silo_id = call->ask.key;
-        request->incarnation = call->ask.incarnation;
-        request->request_id = call->ask.request_id;
-        request->if_match = call->ask.if_match;
+        request->homes_ended = call->args.homed != 0 && call->args.is_empty;
+        request->silo_id = call->args.key;
+        request->incarnation = call->args.incarnation;
+        request->request_id = call->args.request_id;
+        request->if_match = call->args.if_match;
     }
 }
 
@@ -217,47 +217,47 @@ static void fill_heartbeat(struct call *call)
     quark__version__v1__heartbeat_request__init(request);
     quark__version__v1__call_count__init(&call->count);
     fill_version(call);
-    call->counted_type[0] = ask_first_type(call->ask.types);
+    call->counted_type[0] = first_type_name(call->args.types);
     call->count.actor_type = call->counted_type;
     call->count.version = call->version;
-    call->count.ok = call->ask.calls.ok;
-    call->count.failed = call->ask.calls.failed;
-    call->count.latency_buckets = call->ask.calls.buckets;
-    call->count.n_latency_buckets = ASK_BUCKETS;
+    call->count.ok = call->args.calls.ok;
+    call->count.failed = call->args.calls.failed;
+    call->count.latency_buckets = call->args.calls.buckets;
+    call->count.n_latency_buckets = ACTOR_CALL_BUCKETS;
     call->count.actors = BUSY_ACTORS;
     call->counts[0] = &call->count;
-    request->silo_id = call->ask.key;
-    request->incarnation = call->ask.incarnation;
-    request->empty = call->ask.is_empty;
-    request->report = call->ask.report;
-    if (call->ask.encoded.len > 0) {
+    request->silo_id = call->args.key;
+    request->incarnation = call->args.incarnation;
+    request->empty = call->args.is_empty;
+    request->report = call->args.report;
+    if (call->args.encoded.len > 0) {
         const Quark__Version__V1__HeartbeatRequest *given =
-            decode(call, &quark__version__v1__heartbeat_request__descriptor);
+            decode_request(call, &quark__version__v1__heartbeat_request__descriptor);
         request->load = given->load;
         request->health = given->health;
     }
     request->calls = call->counts;
-    request->n_calls = call->ask.report == 0 ? 0 : 1;
+    request->n_calls = call->args.report == 0 ? 0 : 1;
 }
 
 static void fill_policy_write(struct call *call)
 {
-    if (call->ask.kind == ASK_SET_POLICY) {
+    if (call->args.kind == CALL_SET_POLICY) {
         Quark__Version__V1__SetPolicyRequest *request = &call->request.set_policy;
         quark__version__v1__set_policy_request__init(request);
         call->policy._min_ready_case = QUARK__VERSION__V1__POLICY___MIN_READY_MIN_READY;
-        call->policy.min_ready = call->ask.port;
-        call->policy.rollout = call->ask.shares == NULL ? NULL : upgrade_ask_steps(&call->upgrade, &call->ask);
-        request->actor_type = call->ask.key;
+        call->policy.min_ready = call->args.port;
+        call->policy.rollout = call->args.shares == NULL ? NULL : upgrade_request_steps(&call->upgrade, &call->args);
+        request->actor_type = call->args.key;
         request->policy = &call->policy;
-        request->request_id = call->ask.request_id;
-        request->if_match = call->ask.if_match;
+        request->request_id = call->args.request_id;
+        request->if_match = call->args.if_match;
     } else {
         Quark__Version__V1__DeletePolicyRequest *request = &call->request.delete_policy;
         quark__version__v1__delete_policy_request__init(request);
-        request->actor_type = call->ask.key;
-        request->request_id = call->ask.request_id;
-        request->if_match = call->ask.if_match;
+        request->actor_type = call->args.key;
+        request->request_id = call->args.request_id;
+        request->if_match = call->args.if_match;
     }
 }
 
@@ -272,63 +272,63 @@ static void fill_deletion(struct call *call)
 
 static void fill_read(struct call *call)
 {
-    Quark__Version__V1__Position *min_position = call->ask.min_position.revision > 0 ? &call->min_position : NULL;
+    Quark__Version__V1__Position *min_position = call->args.min_position.revision > 0 ? &call->min_position : NULL;
     quark__version__v1__position__init(&call->min_position);
-    call->min_position.store_id = call->ask.min_position.store_id;
-    call->min_position.revision = call->ask.min_position.revision;
-    call->min_position.token = call->ask.min_position.token;
-    if (call->ask.kind == ASK_GET_SILO) {
+    call->min_position.store_id = call->args.min_position.store_id;
+    call->min_position.revision = call->args.min_position.revision;
+    call->min_position.token = call->args.min_position.token;
+    if (call->args.kind == CALL_GET_SILO) {
         quark__version__v1__get_silo_request__init(&call->request.get_silo);
-        call->request.get_silo.silo_id = call->ask.key;
+        call->request.get_silo.silo_id = call->args.key;
         call->request.get_silo.min_position = min_position;
-        call->request.get_silo.linearizable = call->ask.linearizable;
+        call->request.get_silo.linearizable = call->args.linearizable;
     } else {
         quark__version__v1__get_policy_request__init(&call->request.get_policy);
-        call->request.get_policy.actor_type = call->ask.key;
+        call->request.get_policy.actor_type = call->args.key;
         call->request.get_policy.min_position = min_position;
-        call->request.get_policy.linearizable = call->ask.linearizable;
+        call->request.get_policy.linearizable = call->args.linearizable;
     }
 }
 
-static void fill(struct call *call)
+static void fill_request(struct call *call)
 {
     quark__version__v1__silo_info__init(&call->silo);
     quark__version__v1__policy__init(&call->policy);
-    switch (call->ask.kind) {
-    case ASK_REGISTER: fill_register(call); break;
-    case ASK_VERSIONS:
-    case ASK_UPDATE:
-    case ASK_UNREGISTER: fill_silo_write(call); break;
-    case ASK_HEARTBEAT: fill_heartbeat(call); break;
-    case ASK_SET_POLICY:
-    case ASK_DELETE_POLICY: fill_policy_write(call); break;
-    case ASK_DELETE_CLUSTER: fill_deletion(call); break;
-    case ASK_END_MOVES:
-    case ASK_MOVE_ACTOR: fill_move(call); break;
-    case ASK_GET_SILO:
-    case ASK_GET_POLICY: fill_read(call); break;
-    default: upgrade_ask_fill(&call->upgrade, &call->ask); break;
+    switch (call->args.kind) {
+    case CALL_REGISTER: fill_register(call); break;
+    case CALL_VERSIONS:
+    case CALL_UPDATE:
+    case CALL_UNREGISTER: fill_silo_write(call); break;
+    case CALL_HEARTBEAT: fill_heartbeat(call); break;
+    case CALL_SET_POLICY:
+    case CALL_DELETE_POLICY: fill_policy_write(call); break;
+    case CALL_DELETE_CLUSTER: fill_deletion(call); break;
+    case CALL_END_MOVES:
+    case CALL_MOVE_ACTOR: fill_move(call); break;
+    case CALL_GET_SILO:
+    case CALL_GET_POLICY: fill_read(call); break;
+    default: upgrade_request_fill(&call->upgrade, &call->args); break;
     }
 }
 
-static void handle(struct call *call)
+static void dispatch_request(struct call *call)
 {
     struct api *api = call->tracker->api;
     qvt_rpc_unary *unary = &call->unary;
-    switch (call->ask.kind) {
-    case ASK_REGISTER: handle_register_silo(api, unary, &call->request.register_silo); break;
-    case ASK_VERSIONS: handle_register_silo_versions(api, unary, &call->request.versions); break;
-    case ASK_UPDATE: handle_update_silo(api, unary, &call->request.update); break;
-    case ASK_UNREGISTER: handle_unregister_silo(api, unary, &call->request.unregister); break;
-    case ASK_HEARTBEAT: handle_heartbeat(api, unary, &call->request.heartbeat); break;
-    case ASK_SET_POLICY: handle_set_policy(api, unary, &call->request.set_policy); break;
-    case ASK_DELETE_POLICY: handle_delete_policy(api, unary, &call->request.delete_policy); break;
-    case ASK_DELETE_CLUSTER: handle_delete_cluster(api, unary, &call->request.delete_cluster); break;
-    case ASK_END_MOVES: handle_end_moves(api, unary, &call->request.end_moves); break;
-    case ASK_MOVE_ACTOR: handle_move_actor(api, unary, &call->request.move_actor); break;
-    case ASK_GET_SILO: handle_get_silo(api, unary, &call->request.get_silo); break;
-    case ASK_GET_POLICY: handle_get_policy(api, unary, &call->request.get_policy); break;
-    default: upgrade_ask_handle(&call->upgrade, call->ask.kind, api, unary); break;
+    switch (call->args.kind) {
+    case CALL_REGISTER: handle_register_silo(api, unary, &call->request.register_silo); break;
+    case CALL_VERSIONS: handle_register_silo_versions(api, unary, &call->request.versions); break;
+    case CALL_UPDATE: handle_update_silo(api, unary, &call->request.update); break;
+    case CALL_UNREGISTER: handle_unregister_silo(api, unary, &call->request.unregister); break;
+    case CALL_HEARTBEAT: handle_heartbeat(api, unary, &call->request.heartbeat); break;
+    case CALL_SET_POLICY: handle_set_policy(api, unary, &call->request.set_policy); break;
+    case CALL_DELETE_POLICY: handle_delete_policy(api, unary, &call->request.delete_policy); break;
+    case CALL_DELETE_CLUSTER: handle_delete_cluster(api, unary, &call->request.delete_cluster); break;
+    case CALL_END_MOVES: handle_end_moves(api, unary, &call->request.end_moves); break;
+    case CALL_MOVE_ACTOR: handle_move_actor(api, unary, &call->request.move_actor); break;
+    case CALL_GET_SILO: handle_get_silo(api, unary, &call->request.get_silo); break;
+    case CALL_GET_POLICY: handle_get_policy(api, unary, &call->request.get_policy); break;
+    default: upgrade_request_dispatch(&call->upgrade, call->args.kind, api, unary); break;
     }
 }
 
@@ -343,16 +343,16 @@ static void free_call(struct call *call)
 {
     timeline_remove(&call->world->timeline, &call->travel);
     timeline_remove(&call->world->timeline, &call->timeout);
-    witness_deinit(&call->witness);
+    store_state_deinit(&call->at_send);
     protobuf_c_message_free_unpacked(call->decoded, NULL);
     arena_deinit(&call->arena);
     buf_deinit(&call->answer);
     free(call);
 }
 
-static void release(struct call *call)
+static void free_if_unused(struct call *call)
 {
-    if (!call->owed && !call->waited_for) {
+    if (!call->is_in_flight && !call->waited_for) {
         free_call(call);
     }
 }
@@ -387,7 +387,7 @@ static void read_answer(const struct call *call, struct reply *reply)
 {
     size_t len = call->answer.len;
     const uint8_t *data = call->answer.data;
-    if (call->ask.kind == ASK_HEARTBEAT) {
+    if (call->args.kind == CALL_HEARTBEAT) {
         Quark__Version__V1__HeartbeatResponse *answer = quark__version__v1__heartbeat_response__unpack(NULL, len, data);
         QVT_ASSERT(answer != NULL);
         read_position(answer->position, &reply->position);
@@ -397,8 +397,8 @@ static void read_answer(const struct call *call, struct reply *reply)
         reply->drain_phase = (int)answer->drain_phase;
         copy_claim(reply, answer->claim);
         quark__version__v1__heartbeat_response__free_unpacked(answer, NULL);
-    } else if (call->ask.kind == ASK_DELETE_CLUSTER || call->ask.kind == ASK_MOVE_ACTOR ||
-               upgrade_ask_is(call->ask.kind)) {
+    } else if (call->args.kind == CALL_DELETE_CLUSTER || call->args.kind == CALL_MOVE_ACTOR ||
+               upgrade_request_handles(call->args.kind)) {
         /* This message has the fields that all answers have. */
         Quark__Version__V1__CheckSiloReadyResponse *answer =
             quark__version__v1__check_silo_ready_response__unpack(NULL, len, data);
@@ -406,8 +406,8 @@ static void read_answer(const struct call *call, struct reply *reply)
         read_position(answer->position, &reply->position);
         reply->stale = answer->age != NULL;
         quark__version__v1__check_silo_ready_response__free_unpacked(answer, NULL);
-    } else if (call->ask.kind == ASK_SET_POLICY || call->ask.kind == ASK_DELETE_POLICY ||
-               call->ask.kind == ASK_GET_POLICY) {
+    } else if (call->args.kind == CALL_SET_POLICY || call->args.kind == CALL_DELETE_POLICY ||
+               call->args.kind == CALL_GET_POLICY) {
         Quark__Version__V1__SetPolicyResponse *answer =
             quark__version__v1__set_policy_response__unpack(NULL, len, data);
         QVT_ASSERT(answer != NULL);
@@ -434,7 +434,7 @@ static void read_answer(const struct call *call, struct reply *reply)
     }
 }
 
-static void end(struct call *call, bool answered)
+static void finish_call(struct call *call, bool answered)
 {
     struct reply reply = {.status = QVT_DEADLINE_EXCEEDED, .reason = "", .sent_us = call->sent_us};
     call->waited_for = false;
@@ -447,15 +447,15 @@ static void end(struct call *call, bool answered)
             read_answer(call, &reply);
         }
     }
-    judge_reply(&call->world->judge, &call->ask, &reply, &call->witness);
-    call->on_end(call->data, &call->ask, &reply);
+    log_judge_reply(&call->world->log_judge, &call->args, &reply, &call->at_send);
+    call->on_end(call->data, &call->args, &reply);
 }
 
 static void run_timeout(struct event *event)
 {
     struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, timeout));
-    end(call, false);
-    release(call);
+    finish_call(call, false);
+    free_if_unused(call);
 }
 
 /* Only stories with pods have this, because behind a proxy the tracker may not see that a connection was closed. */
@@ -469,53 +469,53 @@ bool call_has_caller_gone(const qvt_rpc_unary *unary)
  * caller. */
 static bool is_abandoned(const struct call *call)
 {
-    const bool is_dropped = call_has_caller_gone(&call->unary) && call->ask.kind != ASK_UNREGISTER;
-    return call->boot != 0 && (call->boot != call->tracker->boot || is_dropped);
+    const bool is_dropped = call_has_caller_gone(&call->unary) && call->args.kind != CALL_UNREGISTER;
+    return call->process != 0 && (call->process != call->tracker->process || is_dropped);
 }
 
-static void arrive(struct call *call)
+static void arrive_at_tracker(struct call *call)
 {
     struct tracker *tracker = call->tracker;
-    if (!tracker->up || is_abandoned(call) || world_loses(call->world)) {
-        call->owed = false;
-        release(call);
+    if (!tracker->up || is_abandoned(call) || world_loses_message(call->world)) {
+        call->is_in_flight = false;
+        free_if_unused(call);
         return;
     }
-    call->boot = tracker->boot;
-    if (!tracker_listens(tracker)) {
-        timeline_set(&call->world->timeline, &call->travel, tracker->link.stopped_us);
+    call->process = tracker->process;
+    if (!tracker_is_responsive(tracker)) {
+        timeline_set(&call->world->timeline, &call->travel, tracker->link.stopped_until_us);
         return;
     }
-    call->place = PLACE_SERVED;
-    handle(call);
-    tracker_look(tracker);
+    call->stage = STAGE_IN_HANDLER;
+    dispatch_request(call);
+    tracker_check_mirror(tracker);
 }
 
 static void run_travel(struct event *event)
 {
     struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, travel));
-    if (call->place == PLACE_AWAY) {
-        arrive(call);
+    if (call->stage == STAGE_TO_TRACKER) {
+        arrive_at_tracker(call);
         return;
     }
     if (call->waited_for) {
-        end(call, true);
+        finish_call(call, true);
     }
-    call->owed = false;
-    release(call);
+    call->is_in_flight = false;
+    free_if_unused(call);
 }
 
 /* The answer leaves, unless its process is dying. */
-static void answered(struct call *call)
+static void send_answer(struct call *call)
 {
     struct world *world = call->world;
-    bool lost = !call->tracker->up || world_loses(world);
+    bool lost = !call->tracker->up || world_loses_message(world);
     if (!call->waited_for || lost) {
-        call->owed = false;
-        release(call);
+        call->is_in_flight = false;
+        free_if_unused(call);
         return;
     }
-    call->place = PLACE_BACK;
+    call->stage = STAGE_TO_CLIENT;
     timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, call->tracker->index));
 }
 
@@ -526,14 +526,14 @@ static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t count)
         qvt_status status = buf_append_slice(&call->answer, parts[i]);
         QVT_ASSERT(status == QVT_OK);
     }
-    answered(call);
+    send_answer(call);
 }
 
 static void fail(qvt_rpc_unary *unary, const qvt_error *error)
 {
     struct call *call = (struct call *)unary;
     call->error = *error;
-    answered(call);
+    send_answer(call);
 }
 
 static void *alloc(qvt_rpc_unary *unary, size_t size)
@@ -544,7 +544,7 @@ static void *alloc(qvt_rpc_unary *unary, size_t size)
 static void drop_travel(struct event *event)
 {
     struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, travel));
-    call->owed = false;
+    call->is_in_flight = false;
     call->waited_for = false;
     free_call(call);
 }
@@ -553,10 +553,10 @@ static void drop_timeout(struct event *event)
 {
     struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, timeout));
     call->waited_for = false;
-    release(call);
+    free_if_unused(call);
 }
 
-struct call *call_new(struct world *world, struct tracker *tracker, const struct ask *ask, int64_t timeout_us,
+struct call *call_new(struct world *world, struct tracker *tracker, const struct call_args *args, int64_t timeout_us,
                       call_on_end on_end, void *data)
 {
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "simulation"};
@@ -567,15 +567,15 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
     call->timeout = (struct event){.index = EVENT_NONE, .run = run_timeout, .drop = drop_timeout};
     call->world = world;
     call->tracker = tracker;
-    call->ask = *ask;
+    call->args = *args;
     call->on_end = on_end;
     call->data = data;
-    call->waited_for = call->owed = true;
+    call->waited_for = call->is_in_flight = true;
     call->sent_us = now(call);
     arena_init(&call->arena, ARENA_MAX);
-    fill(call);
-    witness_init(&call->witness, world, &call->ask);
-    timeline_set(&world->timeline, &call->travel, now(call) + ask->late_us + world_delay_us(world, tracker->index));
+    fill_request(call);
+    store_state_init(&call->at_send, world, &call->args);
+    timeline_set(&world->timeline, &call->travel, now(call) + args->late_us + world_delay_us(world, tracker->index));
     timeline_set(&world->timeline, &call->timeout, now(call) + timeout_us);
     return call;
 }
@@ -585,6 +585,6 @@ void call_cancel(struct call *call)
     if (call != NULL && call->waited_for) {
         call->waited_for = false;
         timeline_remove(&call->world->timeline, &call->timeout);
-        release(call);
+        free_if_unused(call);
     }
 }

@@ -13,52 +13,52 @@
 struct world;
 struct tracker;
 
-enum ask_kind {
-    ASK_REGISTER,
-    ASK_VERSIONS,
-    ASK_UPDATE,
-    ASK_UNREGISTER,
-    ASK_HEARTBEAT,
-    ASK_SET_POLICY,
-    ASK_DELETE_POLICY,
-    ASK_DELETE_CLUSTER,
-    ASK_END_MOVES,
-    ASK_MOVE_ACTOR,
-    ASK_START_ROLLOUT,
-    ASK_CONTROL_ROLLOUT,
-    ASK_CONTROL_BUILD,
-    ASK_DRAIN,
-    ASK_CANCEL_DRAIN,
-    ASK_GET_SILO,
-    ASK_GET_POLICY,
-    ASK_FIND,
-    ASK_CHECK_STOP,
-    ASK_LIST_VERSIONS,
-    ASK_LIST_SERVICES,
-    ASK_CHECK_READY
+enum call_kind {
+    CALL_REGISTER,
+    CALL_VERSIONS,
+    CALL_UPDATE,
+    CALL_UNREGISTER,
+    CALL_HEARTBEAT,
+    CALL_SET_POLICY,
+    CALL_DELETE_POLICY,
+    CALL_DELETE_CLUSTER,
+    CALL_END_MOVES,
+    CALL_MOVE_ACTOR,
+    CALL_START_ROLLOUT,
+    CALL_CONTROL_ROLLOUT,
+    CALL_CONTROL_BUILD,
+    CALL_DRAIN,
+    CALL_CANCEL_DRAIN,
+    CALL_GET_SILO,
+    CALL_GET_POLICY,
+    CALL_FIND,
+    CALL_CHECK_STOP,
+    CALL_LIST_VERSIONS,
+    CALL_LIST_SERVICES,
+    CALL_CHECK_READY
 };
 
-#define ASK_BUCKETS 10u
+#define ACTOR_CALL_BUCKETS 10u
 
 /* Calls that a silo has answered, with their latencies as in the contract's CallCount. */
-struct ask_calls {
+struct actor_calls {
     uint64_t ok;
     uint64_t failed;
-    uint64_t buckets[ASK_BUCKETS];
+    uint64_t buckets[ACTOR_CALL_BUCKETS];
 };
 
 /* A BuildClaim, encoded. */
-struct ask_claim {
+struct encoded_claim {
     uint8_t bytes[192];
     size_t len; /* 0: none */
 };
 
 /* What is asked, for all methods. */
-struct ask {
-    enum ask_kind kind;
+struct call_args {
+    enum call_kind kind;
     char key[16]; /* silo id or actor type */
     uint8_t instance[16];
-    struct ask_claim claim;
+    struct encoded_claim claim;
     uint64_t held;
     char held_store_id[STORE_ID_LEN + 1u];
     uint64_t incarnation;
@@ -74,7 +74,7 @@ struct ask {
     bool is_empty;   /* the silo has no actors left */
     int scheduling;  /* that an update sets; 0: it sets none */
     uint64_t report; /* the number of a heartbeat's calls; 0: it has none */
-    struct ask_calls calls;
+    struct actor_calls calls;
     /* Homes. ASK_MOVE_ACTOR moves actor_id to the silo, or cancels its move if the key is empty. */
     int homed; /* Homed, for all its types */
     bool has_lapsed;
@@ -109,13 +109,13 @@ struct reply {
     bool stale;       /* it says its age */
     int drain_phase;  /* of a heartbeat */
     qvt_slice answer; /* encoded */
-    struct ask_claim claim;
+    struct encoded_claim claim;
 };
 
-typedef void (*call_on_end)(void *data, const struct ask *ask, const struct reply *reply);
+typedef void (*call_on_end)(void *data, const struct call_args *args, const struct reply *reply);
 
 /* on_end comes exactly once unless the client cancels. */
-struct call *call_new(struct world *world, struct tracker *tracker, const struct ask *ask, int64_t timeout_us,
+struct call *call_new(struct world *world, struct tracker *tracker, const struct call_args *args, int64_t timeout_us,
                       call_on_end on_end, void *data);
 
 /* on_end will not be called. NULL is fine. */
@@ -124,29 +124,29 @@ void call_cancel(struct call *call);
 /* For has_caller_gone in struct api_options. */
 bool call_has_caller_gone(const qvt_rpc_unary *unary);
 
-bool ask_is_write(const struct ask *ask);
+bool call_is_write(const struct call_args *args);
 
 /* "1.MINOR.0" */
-void ask_version(char out[16], unsigned minor);
+void format_version(char out[16], unsigned minor);
 
 /* The name of the first of these actor types, which are as in struct ask. */
-static inline char ask_first_type(unsigned types)
+static inline char first_type_name(unsigned types)
 {
     return (types & 1u) != 0 ? 'A' : 'B';
 }
 
-#define ASK_BUILD_MINORS 5u
+#define BUILD_MINORS 5u
 
 /* The MINOR of the version that a service's build offers. From one build to the next, it may rise, fall or stay. */
-static inline unsigned ask_build_minor(unsigned number)
+static inline unsigned build_minor_of(unsigned number)
 {
-    return number * number % ASK_BUILD_MINORS;
+    return number * number % BUILD_MINORS;
 }
 
 /* The id of a service's build. It looks like a commit, so the ids have no order. Its third character stands for the number. */
-void ask_build_id(char out[16], unsigned number);
+void format_build_id(char out[16], unsigned number);
 
-static inline unsigned ask_build_number(const char *build_id)
+static inline unsigned build_number_of(const char *build_id)
 {
     return (unsigned)(build_id[2] - 'a');
 }

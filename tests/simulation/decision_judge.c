@@ -26,7 +26,7 @@ static int64_t now(const struct decision_judge *judge)
 
 /* ---- which decisions stand ---- */
 
-static void lift(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
+static void remove_decision(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
     for (size_t i = judge->count; i-- > 0;) {
         if (judge->decisions[i].kind == kind && qvt_slice_equal(qvt_slice_text(judge->decisions[i].subject), subject)) {
@@ -35,9 +35,9 @@ static void lift(struct decision_judge *judge, enum decision_kind kind, qvt_slic
     }
 }
 
-static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
+static void add_decision(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
-    lift(judge, kind, subject);
+    remove_decision(judge, kind, subject);
     QVT_ASSERT(judge->count < DECISION_JUDGE_DECISIONS);
     struct decision *decision = &judge->decisions[judge->count++];
     *decision = (struct decision){.kind = kind};
@@ -45,7 +45,7 @@ static void decide(struct decision_judge *judge, enum decision_kind kind, qvt_sl
 }
 
 /* A lost start does not come back after a later one. */
-static void lift_earlier_starts(struct decision_judge *judge, unsigned minor)
+static void remove_earlier_starts(struct decision_judge *judge, unsigned minor)
 {
     for (size_t i = judge->count; i-- > 0;) {
         const struct decision *decision = &judge->decisions[i];
@@ -59,15 +59,15 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
 {
     const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
     if (release_starts_rollout(&judge->world->release, change, image)) {
-        lift_earlier_starts(judge, release_minor((const char *)target.data));
-        decide(judge, DECISION_START, target);
+        remove_earlier_starts(judge, release_minor((const char *)target.data));
+        add_decision(judge, DECISION_START, target);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_PAUSED || change->event == CHANGE_EVENT_ROLLOUT_FROZEN) {
-        decide(judge, DECISION_STOP, target);
+        add_decision(judge, DECISION_STOP, target);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK) {
-        decide(judge, DECISION_ROLLBACK, target);
+        add_decision(judge, DECISION_ROLLBACK, target);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_RESUMED) {
-        lift(judge, DECISION_STOP, target);
-        lift(judge, DECISION_ROLLBACK, target);
+        remove_decision(judge, DECISION_STOP, target);
+        remove_decision(judge, DECISION_ROLLBACK, target);
     }
 }
 
@@ -77,16 +77,17 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     struct mirror_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
-        (silo.operator_scheduling == SCHEDULING_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
+        (silo.operator_scheduling == SCHEDULING_CORDONED ? add_decision : remove_decision)(judge, DECISION_CORDON,
+                                                                                           silo.id);
         /* An uncordon also cancels a drain. */
         if (silo.operator_scheduling != SCHEDULING_CORDONED) {
-            lift(judge, DECISION_DRAIN, silo.id);
+            remove_decision(judge, DECISION_DRAIN, silo.id);
         }
     } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {
-        lift(judge, DECISION_DRAIN, image_key(image));
+        remove_decision(judge, DECISION_DRAIN, image_key(image));
     } else if (image_kind(image) == RECORD_KIND_DRAIN && change->event == CHANGE_EVENT_DRAIN_CHANGED &&
                change->request_id.len > 0) {
-        decide(judge, DECISION_DRAIN, image_key(image));
+        add_decision(judge, DECISION_DRAIN, image_key(image));
     }
 }
 
@@ -95,12 +96,12 @@ static void follow_rejection(struct decision_judge *judge, const struct image *i
 {
     const service_message *service = image_message(image);
     const service_message *before =
-        image_message(server_record(&judge->world->server, RECORD_KIND_SERVICE, image_key(image)));
+        image_message(store_model_record(&judge->world->store, RECORD_KIND_SERVICE, image_key(image)));
     char subject[sizeof judge->decisions[0].subject];
     for (unsigned build = 0; build < TEAM_BUILDS; build++) {
         if (team_standing(service, build) == STANDING_REJECTED && team_standing(before, build) != STANDING_REJECTED) {
             (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build, service->name);
-            decide(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            add_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
         }
     }
 }
@@ -117,33 +118,34 @@ void decision_judge_append_services(struct decision_judge *judge, const struct c
             continue;
         }
         char subject[sizeof judge->decisions[0].subject];
-        (void)snprintf(subject, sizeof subject, "%c %s", 'a' + ask_build_number(rollout->target_build->build_id),
+        (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build_number_of(rollout->target_build->build_id),
                        rollout->service);
         if ((enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone) {
-            decide(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            add_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
         } else if (change->event == CHANGE_EVENT_ROLLOUT_STARTED && !rollout->automatic) {
-            lift(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            remove_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
         }
     }
 }
 
 static bool is_stored(const struct decision_judge *judge, const struct decision *decision)
 {
-    const struct server *server = &judge->world->server;
+    const struct store_model *store = &judge->world->store;
     const qvt_slice subject = qvt_slice_text(decision->subject);
     struct mirror_silo silo;
     if (decision->kind == DECISION_REJECTION) {
-        const struct image *image = server_record(server, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
+        const struct image *image =
+            store_model_record(store, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
         return image != NULL &&
                team_standing(image_message(image), (unsigned)(decision->subject[0] - 'a')) == STANDING_REJECTED;
     }
     if (decision->kind == DECISION_CORDON) {
-        struct image *image = server_record(server, RECORD_KIND_SILO, subject);
+        struct image *image = store_model_record(store, RECORD_KIND_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK &&
                silo.operator_scheduling == SCHEDULING_CORDONED;
     }
     if (decision->kind == DECISION_DRAIN) {
-        return drain_is_open(drain_view(server_record(server, RECORD_KIND_DRAIN, subject)).phase);
+        return drain_is_open(drain_view(store_model_record(store, RECORD_KIND_DRAIN, subject)).phase);
     }
     const rollout_message *rollout = release_rollout_to(&judge->world->release, release_minor(decision->subject));
     if (rollout == NULL || decision->kind == DECISION_START) {
@@ -163,18 +165,18 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
 
 static bool has_seen(const struct decision_judge *judge, const struct tracker *tracker, const struct position *position)
 {
-    const struct change *last = history_at(&judge->world->server.primary.history, tracker->head.revision);
+    const struct change *last = history_at(&judge->world->store.primary.history, tracker->head.revision);
     return tracker->up && last != NULL && position_equal(&last->position, &tracker->head) &&
            tracker->head.revision >= position->revision;
 }
 
-void decision_judge_losing(struct decision_judge *judge)
+void decision_judge_before_data_loss(struct decision_judge *judge)
 {
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         decision->lost_us = now(judge);
         for (unsigned i = 0; decision->is_stored && i < judge->world->tracker_count; i++) {
             if (has_seen(judge, &judge->world->trackers[i], &decision->position)) {
-                decision->boots[i] = judge->world->trackers[i].boot;
+                decision->processes[i] = judge->world->trackers[i].process;
             }
         }
     }
@@ -182,7 +184,7 @@ void decision_judge_losing(struct decision_judge *judge)
 
 void decision_judge_changed(struct decision_judge *judge)
 {
-    const struct position *head = &judge->world->server.primary.head;
+    const struct position *head = &judge->world->store.primary.head;
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         bool was_stored = decision->is_stored;
         decision->is_stored = is_stored(judge, decision);
@@ -201,22 +203,22 @@ void decision_judge_changed(struct decision_judge *judge)
 }
 
 /* Since when some tracker that knows the lost decision has been free to put it back; INT64_MAX: none survives. */
-static int64_t free_since_us(const struct decision_judge *judge, const struct decision *decision)
+static int64_t restorable_since_us(const struct decision_judge *judge, const struct decision *decision)
 {
     int64_t since_us = INT64_MAX;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         const struct tracker *tracker = &judge->world->trackers[i];
-        if (tracker->up && tracker->boot == decision->boots[i] && judge->hindered_us[i] < since_us) {
+        if (tracker->up && tracker->process == decision->processes[i] && judge->hindered_us[i] < since_us) {
             since_us = judge->hindered_us[i];
         }
     }
     return since_us > decision->lost_us ? since_us : decision->lost_us;
 }
 
-bool decision_judge_may_have_followed(const struct decision_judge *judge, int64_t since_us)
+bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t since_us)
 {
     const struct world *world = judge->world;
-    const int64_t lost_us = world->server.lost_us;
+    const int64_t lost_us = world->store.lost_us;
     /* After a loss of data, a tracker also gives the silos a lease time to register again. */
     const int64_t held_us = HELD_US + (lost_us == 0 ? 0 : (int64_t)world->limits.lease_default_ms * 1000);
     for (unsigned i = 0; i < world->tracker_count; i++) {
@@ -235,7 +237,7 @@ static void check_step(struct decision_judge *judge)
 {
     for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         bool stops = decision->kind == DECISION_STOP || decision->kind == DECISION_ROLLBACK;
-        if (stops && !decision->is_stored && free_since_us(judge, decision) == decision->lost_us) {
+        if (stops && !decision->is_stored && restorable_since_us(judge, decision) == decision->lost_us) {
             BROKEN(judge, "a rollout goes on before the lost %s is back", NAMES[decision->kind]);
         }
     }
@@ -258,7 +260,7 @@ void decision_judge_append(struct decision_judge *judge, const struct change *ch
 }
 
 /* A drain means nothing after the process of its silo has ended. */
-static bool is_pointless(const struct decision_judge *judge, const struct decision *decision)
+static bool is_drain_of_ended_silo(const struct decision_judge *judge, const struct decision *decision)
 {
     const struct deployment *deployment = &judge->world->release.deployment;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
@@ -276,15 +278,15 @@ void decision_judge_turn(struct decision_judge *judge)
     for (unsigned i = 0; i < world->tracker_count; i++) {
         const struct tracker *tracker = &world->trackers[i];
         /* A tracker also holds its steps after it has loaded its first history. */
-        if (!world->server.up || tracker->link.cut || !tracker->up || tracker->wakes_us > now(judge) ||
+        if (!world->store.up || tracker->link.cut || !tracker->up || tracker->wakes_us > now(judge) ||
             tracker->head.revision == 0) {
             judge->hindered_us[i] = now(judge);
         }
     }
     for (size_t i = judge->count; i-- > 0;) {
         struct decision *decision = &judge->decisions[i];
-        const int64_t since_us = free_since_us(judge, decision);
-        if (is_pointless(judge, decision) || (!decision->is_stored && since_us == INT64_MAX)) {
+        const int64_t since_us = restorable_since_us(judge, decision);
+        if (is_drain_of_ended_silo(judge, decision) || (!decision->is_stored && since_us == INT64_MAX)) {
             world->release.is_unguarded |= decision->kind == DECISION_START && !world->release.is_automatic;
             *decision = judge->decisions[--judge->count];
         } else if (!decision->is_stored && now(judge) - since_us > PUT_BACK_US) {

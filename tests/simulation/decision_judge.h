@@ -24,10 +24,10 @@ struct decision {
     enum decision_kind kind;
     char subject[16]; /* the id of the silo, the target of the rollout, or a build's letter and its service */
     bool is_stored;
-    bool was_lost;                           /* an earlier decision of its kind may stand in for it since */
-    struct position position;                /* since when the store has it */
-    int64_t lost_us;                         /* when the store last lost it */
-    uint64_t boots[DECISION_JUDGE_TRACKERS]; /* the process of each tracker that knew it at a loss; 0: none */
+    bool was_lost;                               /* an earlier decision of its kind may stand in for it since */
+    struct position position;                    /* since when the store has it */
+    int64_t lost_us;                             /* when the store last lost it */
+    uint64_t processes[DECISION_JUDGE_TRACKERS]; /* the process of each tracker that knew it at a loss; 0: none */
 };
 
 struct decision_judge {
@@ -45,13 +45,13 @@ void decision_judge_append(struct decision_judge *judge, const struct change *ch
 void decision_judge_append_services(struct decision_judge *judge, const struct change *change);
 
 /* The primary is about to fail over, or to be emptied. */
-void decision_judge_losing(struct decision_judge *judge);
+void decision_judge_before_data_loss(struct decision_judge *judge);
 
 /* The primary has made a change, or its data is another one. */
 void decision_judge_changed(struct decision_judge *judge);
 
 /* Whether a tracker has had the time to change the shares because of what happened then, although messages get lost. */
-bool decision_judge_may_have_followed(const struct decision_judge *judge, int64_t since_us);
+bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t since_us);
 
 /* Call it several times a second. */
 void decision_judge_turn(struct decision_judge *judge);

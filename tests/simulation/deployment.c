@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4 };
+enum { CALL_TIMEOUT_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4 };
 enum { CALLS_A_TURN = 1000, FAST_BUCKET = 2, SLOW_BUCKET = 9 };
 
 /* The pods of some versions that are not deleted. */
@@ -25,14 +25,14 @@ static int64_t soon_us(struct deployment *deployment)
 }
 
 /* A set of versions has a bit for each MINOR. */
-static unsigned only(unsigned minor)
+static unsigned version_bit(unsigned minor)
 {
     return 1u << minor;
 }
 
 static bool is_member(const struct pod *pod, unsigned versions)
 {
-    return pod->exists && !pod->is_deleted && (only(pod->silo.minor) & versions) != 0;
+    return pod->exists && !pod->is_deleted && (version_bit(pod->silo.minor) & versions) != 0;
 }
 
 static struct pod_set count_pods(const struct deployment *deployment, unsigned versions)
@@ -92,12 +92,12 @@ struct silo *deployment_pick_victim(struct deployment *deployment)
 
 bool deployment_has_other_images(const struct deployment *deployment)
 {
-    return count_pods(deployment, ~only(deployment->minor)).all > 0;
+    return count_pods(deployment, ~version_bit(deployment->minor)).all > 0;
 }
 
 bool deployment_is_done(const struct deployment *deployment)
 {
-    return count_pods(deployment, only(deployment->minor)).ready == deployment->replicas &&
+    return count_pods(deployment, version_bit(deployment->minor)).ready == deployment->replicas &&
            !deployment_has_other_images(deployment);
 }
 
@@ -118,7 +118,7 @@ uint64_t pod_take_calls(struct pod *pod, double share)
 
 void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow)
 {
-    struct ask_calls *counted = &pod->silo.counted;
+    struct actor_calls *counted = &pod->silo.counted;
     const uint64_t calls = pod_take_calls(pod, share);
     pod->failures_due += (double)calls * failure_rate;
     const uint64_t failed = take_whole(&pod->failures_due);
@@ -134,7 +134,7 @@ void pod_answer_calls(struct pod *pod, uint64_t calls)
 }
 
 /* A pod stays as it is while no tracker answers. */
-static void on_probed(void *data, const struct ask *ask, const struct reply *reply)
+static void on_probed(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct pod *pod = data;
     bool was_ready = pod->is_ready;
@@ -150,24 +150,24 @@ static void on_probed(void *data, const struct ask *ask, const struct reply *rep
         release_judge_pod_ready(&pod->silo.world->releases, pod, reply->sent_us);
     }
     if (pod->is_ready != was_ready) {
-        world_trace(pod->silo.world, "pod %s is %s", ask->key, pod->is_ready ? "ready" : "not ready");
+        world_trace(pod->silo.world, "pod %s is %s", args->key, pod->is_ready ? "ready" : "not ready");
     }
 }
 
-static void probe(struct deployment *deployment, struct pod *pod)
+static void probe_readiness(struct deployment *deployment, struct pod *pod)
 {
     struct world *world = deployment->world;
-    struct ask ask = {.kind = ASK_CHECK_READY};
-    memcpy(ask.key, pod->silo.id, sizeof ask.key);
+    struct call_args args = {.kind = CALL_CHECK_READY};
+    memcpy(args.key, pod->silo.id, sizeof args.key);
     pod->probes_us = now(deployment) + PROBE_EVERY_US;
-    pod->probe = call_new(world, world_any_tracker(world), &ask, CALL_US, on_probed, pod);
+    pod->probe = call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_probed, pod);
 }
 
-static void keep_running(struct deployment *deployment, struct pod *pod)
+static void supervise_pod(struct deployment *deployment, struct pod *pod)
 {
     if (pod->silo.state != SILO_DOWN) {
         if (!pod->is_deleted && pod->probes_us <= now(deployment)) {
-            probe(deployment, pod);
+            probe_readiness(deployment, pod);
         }
         return;
     }
@@ -210,64 +210,64 @@ static void delete_pod(struct deployment *deployment, unsigned versions)
         }
     }
     QVT_ASSERT(chosen != NULL);
-    if (deployment->world->has_callers && !deployment->keeps_other_images &&
-        count_pods(deployment, only(chosen->silo.minor)).all == 1) {
+    if (deployment->world->has_version_callers && !deployment->keeps_other_images &&
+        count_pods(deployment, version_bit(chosen->silo.minor)).all == 1) {
         need_judge_last_pod(&deployment->world->needs, chosen);
     }
     world_trace(deployment->world, "pod %s is deleted", chosen->silo.id);
     /* A process that leaves may reach no tracker. Its lease then expires. */
-    if (!deployment->world->calm) {
+    if (!deployment->world->faults_are_over) {
         note_harm(chosen);
     }
     chosen->is_deleted = true;
     silo_leave(&chosen->silo);
 }
 
-static void shrink(struct deployment *deployment, unsigned versions, unsigned wanted)
+static void delete_excess_pods(struct deployment *deployment, unsigned versions, unsigned wanted)
 {
     for (unsigned count = count_pods(deployment, versions).all; count > wanted; count--) {
         delete_pod(deployment, versions);
     }
 }
 
-static void resize(struct deployment *deployment, unsigned minor, unsigned wanted)
+static void set_pod_count(struct deployment *deployment, unsigned minor, unsigned wanted)
 {
-    for (unsigned count = count_pods(deployment, only(minor)).all; count < wanted; count++) {
+    for (unsigned count = count_pods(deployment, version_bit(minor)).all; count < wanted; count++) {
         create_pod(deployment, minor);
     }
-    shrink(deployment, only(minor), wanted);
+    delete_excess_pods(deployment, version_bit(minor), wanted);
 }
 
 /* ---- all pods ---- */
 
 void deployment_stop_image(struct deployment *deployment, unsigned minor)
 {
-    shrink(deployment, only(minor), 0);
+    delete_excess_pods(deployment, version_bit(minor), 0);
 }
 
 /* Pods with the image that are not ready count as unavailable, so they keep the other pods alive. */
-static void roll(struct deployment *deployment)
+static void run_rolling_update(struct deployment *deployment)
 {
     const unsigned wanted = deployment->minor;
-    const unsigned others = count_pods(deployment, ~only(wanted)).all;
+    const unsigned others = count_pods(deployment, ~version_bit(wanted)).all;
     const unsigned most = deployment->replicas + deployment->max_surge;
     const unsigned room = most > others ? most - others : 0;
-    const struct pod_set set = count_pods(deployment, only(wanted));
+    const struct pod_set set = count_pods(deployment, version_bit(wanted));
     const unsigned grown = room > set.all ? room : set.all;
-    resize(deployment, wanted, grown < deployment->replicas ? grown : deployment->replicas);
+    set_pod_count(deployment, wanted, grown < deployment->replicas ? grown : deployment->replicas);
     const unsigned available = deployment->replicas - deployment->max_unavailable;
     const unsigned kept = available > set.ready ? available - set.ready : 0;
-    shrink(deployment, ~only(wanted), kept);
+    delete_excess_pods(deployment, ~version_bit(wanted), kept);
 }
 
 /* It changes the number by up to a third. In a release, and until a fix comes, the old and the new version keep their proportion. */
-static void scale(struct deployment *deployment)
+static void run_autoscaler(struct deployment *deployment)
 {
     struct dice *dice = &deployment->world->dice;
     const unsigned before = deployment->replicas;
     const unsigned asked = (unsigned)dice_between(dice, before - before / 3, before + before / 3);
-    const unsigned newer = count_pods(deployment, only(NEW_MINOR)).all,
-                   older = count_pods(deployment, only(OLD_MINOR)).all;
+    const unsigned newer = count_pods(deployment, version_bit(NEW_MINOR)).all,
+                   older = count_pods(deployment, version_bit(OLD_MINOR)).all;
     deployment->replicas = asked < REPLICAS_MIN               ? REPLICAS_MIN
                            : asked > deployment->replicas_max ? deployment->replicas_max
                                                               : asked;
@@ -278,24 +278,24 @@ static void scale(struct deployment *deployment)
         deployment->world->release.releaser.minor != FIX_MINOR) {
         const unsigned most = deployment->replicas + deployment->max_surge;
         const unsigned part = (2 * newer * most + newer + older) / (2 * (newer + older));
-        resize(deployment, NEW_MINOR, part);
-        resize(deployment, OLD_MINOR, most - part);
+        set_pod_count(deployment, NEW_MINOR, part);
+        set_pod_count(deployment, OLD_MINOR, most - part);
     }
 }
 
 void deployment_turn(struct deployment *deployment)
 {
-    if (deployment->scales_us <= now(deployment) && !deployment->world->calm) {
-        scale(deployment);
+    if (deployment->scales_us <= now(deployment) && !deployment->world->faults_are_over) {
+        run_autoscaler(deployment);
     }
     if (deployment->keeps_other_images) {
-        resize(deployment, deployment->minor, deployment->replicas);
+        set_pod_count(deployment, deployment->minor, deployment->replicas);
     } else {
-        roll(deployment);
+        run_rolling_update(deployment);
     }
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         if (pod->exists) {
-            keep_running(deployment, pod);
+            supervise_pod(deployment, pod);
         }
     }
 }
@@ -306,10 +306,10 @@ void deployment_init(struct deployment *deployment, struct world *world, unsigne
     *deployment = (struct deployment){
         .world = world, .minor = OLD_MINOR, .types = 1, .replicas_max = replicas_max, .scales_us = INT64_MAX};
     deployment->replicas = (unsigned)dice_between(dice, REPLICAS_MIN, replicas_max);
-    deployment->max_unavailable = dice_mille(dice, 300) ? 1 : 0;
+    deployment->max_unavailable = dice_per_mille(dice, 300) ? 1 : 0;
     deployment->max_surge = (unsigned)dice_between(dice, 1 - deployment->max_unavailable, deployment->replicas / 4);
     deployment->ttl_ms = world->limits.lease_default_ms;
-    if (dice_mille(dice, 400)) {
+    if (dice_per_mille(dice, 400)) {
         deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     }
     world_trace(world, "%u pods with leases of %u ms, maxSurge %u, maxUnavailable %u", deployment->replicas,

@@ -31,7 +31,7 @@ static inline int64_t dice_between(struct dice *dice, int64_t least, int64_t mos
 }
 
 /* True so many times in a thousand. */
-static inline bool dice_mille(struct dice *dice, uint32_t mille)
+static inline bool dice_per_mille(struct dice *dice, uint32_t mille)
 {
     return dice_roll(dice, 1000) < mille;
 }

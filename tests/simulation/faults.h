@@ -8,8 +8,8 @@ struct world;
 
 struct faults {
     struct world *world;
-    int64_t pace_us;   /* between two, about */
-    int64_t healed_us; /* when the last partition or outage ended */
+    int64_t mean_interval_us; /* between two, about */
+    int64_t healed_us;        /* when the last partition or outage ended */
     struct event next;
     struct event heal; /* of the partitions and the outage at hand */
 };

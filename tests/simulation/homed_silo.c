@@ -8,7 +8,7 @@
 #include "client/lib/host/homes/state.h"
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 900000 };
+enum { CALL_TIMEOUT_US = 900000 };
 
 /* Fields of RegisterSiloRequest, EndMovesRequest and MoveEnd. */
 enum {
@@ -27,28 +27,28 @@ static int64_t now_us(void *silo)
     return ((struct homed_silo *)silo)->world->timeline.now_us;
 }
 
-static void set_in(struct homed_silo *silo, struct event *event, int64_t least_us, int64_t most_us)
+static void schedule_between(struct homed_silo *silo, struct event *event, int64_t least_us, int64_t most_us)
 {
     timeline_set(&silo->world->timeline, event, now_us(silo) + dice_between(&silo->world->dice, least_us, most_us));
 }
 
-bool homed_silo_listens(const struct homed_silo *silo)
+bool homed_silo_is_responsive(const struct homed_silo *silo)
 {
-    return silo->host != NULL && silo->stopped_us <= silo->world->timeline.now_us;
+    return silo->host != NULL && silo->stopped_until_us <= silo->world->timeline.now_us;
 }
 
-static bool waits_while_stopped(struct homed_silo *silo, struct event *event)
+static bool postpone_if_stopped(struct homed_silo *silo, struct event *event)
 {
-    int64_t left_us = silo->stopped_us - now_us(silo);
+    int64_t left_us = silo->stopped_until_us - now_us(silo);
     if (left_us > 0) {
-        set_in(silo, event, left_us, left_us + 1000);
+        schedule_between(silo, event, left_us, left_us + 1000);
     }
     return left_us > 0;
 }
 
-static struct call *call_tracker(struct homed_silo *silo, const struct ask *ask, call_on_end on_end)
+static struct call *call_tracker(struct homed_silo *silo, const struct call_args *args, call_on_end on_end)
 {
-    return call_new(silo->world, &silo->world->trackers[silo->endpoint], ask, CALL_US, on_end, silo);
+    return call_new(silo->world, &silo->world->trackers[silo->endpoint], args, CALL_TIMEOUT_US, on_end, silo);
 }
 
 /* ---- the host's driver ---- */
@@ -59,7 +59,7 @@ void homed_silo_wake(void *data)
     enum { LATEST_US = 20000 };
     struct homed_silo *silo = data;
     if (silo->work.index == EVENT_NONE || silo->work.at_us > now_us(silo) + LATEST_US) {
-        set_in(silo, &silo->work, 0, LATEST_US);
+        schedule_between(silo, &silo->work, 0, LATEST_US);
     }
 }
 
@@ -89,25 +89,25 @@ static void note_call(void *data, struct host_outcome *outcome)
 }
 
 /* Only the watch tells the result. Now and then the watch breaks just now, so that the silo misses what happens next. */
-static void send_ends(struct homed_silo *silo)
+static void send_ended_moves(struct homed_silo *silo)
 {
     struct world *world = silo->world;
-    struct ask ask = silo->self;
-    ask.kind = ASK_END_MOVES;
-    ask.encoded = buf_slice(&silo->ends);
+    struct call_args args = silo->self;
+    args.kind = CALL_END_MOVES;
+    args.encoded = buf_slice(&silo->ends);
     do {
-        call_cancel(call_tracker(silo, &ask, NULL));
-        ask.late_us = dice_between(&world->dice, 0, 8000000);
-    } while (dice_mille(&world->dice, 400));
-    if (!world->calm && silo->watch->tracker != NULL && dice_mille(&world->dice, 60)) {
-        follower_walk_again(silo->watch, dice_between(&world->dice, 0, 12000000));
+        call_cancel(call_tracker(silo, &args, NULL));
+        args.late_us = dice_between(&world->dice, 0, 8000000);
+    } while (dice_per_mille(&world->dice, 400));
+    if (!world->faults_are_over && silo->watch->tracker != NULL && dice_per_mille(&world->dice, 60)) {
+        watch_client_reload(silo->watch, dice_between(&world->dice, 0, 12000000));
     }
 }
 
 static void run_work(struct event *event)
 {
     struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, work);
-    if (waits_while_stopped(silo, event)) {
+    if (postpone_if_stopped(silo, event)) {
         return;
     }
     while (host_work(silo->host)) {}
@@ -119,7 +119,7 @@ static void run_work(struct event *event)
         homed_silo_wake(silo);
     }
     if (silo->ends.len > 0 && silo->is_registered) {
-        send_ends(silo);
+        send_ended_moves(silo);
     }
     buf_deinit(&silo->ends);
 }
@@ -157,7 +157,7 @@ static void take_registration(struct homed_silo *silo, const struct reply *reply
     memcpy(silo->self.held_store_id, reply->position.store_id, sizeof silo->self.held_store_id);
     silo->is_registered = host_registered(silo->host, reply->incarnation, reply->position.store_id,
                                           reply->sent_us + (int64_t)reply->remaining_ms * 1000);
-    follower_walk_again(silo->watch, 0);
+    watch_client_reload(silo->watch, 0);
 }
 
 /* A drained silo leaves when its slots are gone, or when its time is over. */
@@ -175,11 +175,11 @@ static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
     }
 }
 
-static void on_answer(void *data, const struct ask *ask, const struct reply *reply)
+static void on_answer(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct homed_silo *silo = data;
     silo->call = NULL;
-    if (reply->status == QVT_ABORTED || ask->kind == ASK_UNREGISTER) {
+    if (reply->status == QVT_ABORTED || args->kind == CALL_UNREGISTER) {
         homed_silo_kill(silo, dice_between(&silo->world->dice, 1000, 2000000));
         return;
     }
@@ -188,15 +188,15 @@ static void on_answer(void *data, const struct ask *ask, const struct reply *rep
     } else if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
         silo->endpoint = dice_roll(&silo->world->dice, silo->world->tracker_count);
     } else if (reply->status != QVT_OK) {
-        world_broken(silo->world, "%s is refused: %s %s", ask->key, qvt_status_text(reply->status), reply->reason);
-    } else if (ask->kind == ASK_REGISTER) {
+        world_broken(silo->world, "%s is refused: %s %s", args->key, qvt_status_text(reply->status), reply->reason);
+    } else if (args->kind == CALL_REGISTER) {
         take_registration(silo, reply);
     } else {
         take_heartbeat(silo, reply);
     }
     bool is_well = reply->status == QVT_OK && silo->is_registered && !silo->is_leaving;
     int64_t pause_us = is_well ? (int64_t)reply->remaining_ms * 1000 / 3 : 100000;
-    set_in(silo, &silo->pulse, pause_us / 2, pause_us);
+    schedule_between(silo, &silo->next_call, pause_us / 2, pause_us);
     homed_silo_wake(silo);
 }
 
@@ -217,8 +217,8 @@ static void start_process(struct homed_silo *silo)
     silo->process = ++world->homes.processes;
     silo->is_registered = silo->is_leaving = false;
     silo->self.held = silo->self.incarnation = 0;
-    silo->self.minor = world->newest;
-    silo->self.ttl_ms = dice_mille(&world->dice, 700) ? 60000 : 2000;
+    silo->self.minor = world->newest_minor;
+    silo->self.ttl_ms = dice_per_mille(&world->dice, 700) ? 60000 : 2000;
     memcpy(silo->predecessor, silo->self.instance, sizeof silo->predecessor);
     entropy_fill(&world->dice.entropy, silo->self.instance, sizeof silo->self.instance);
     world_trace(world, "%s starts", silo->self.key);
@@ -254,26 +254,27 @@ static qvt_status write_load(const struct homed_silo *silo, struct buf *request)
 /* Every third process is unhealthy for 10 s in each half minute, until the faults end. */
 static qvt_status write_health(struct homed_silo *silo, struct buf *request)
 {
-    const bool is_ill = !silo->world->calm && silo->process % 3 == 0 && now_us(silo) / 10000000 % 3 == 1;
+    const bool is_unhealthy =
+        !silo->world->faults_are_over && silo->process % 3 == 0 && now_us(silo) / 10000000 % 3 == 1;
     size_t health;
     QVT_TRY(wire_open(request, HEARTBEAT_REQUEST_FIELD_HEALTH, &health));
-    QVT_TRY(wire_put_double(request, HEALTH_FIELD_CPU_PERCENT, is_ill ? 100 : 0));
-    QVT_TRY(wire_put_double(request, HEALTH_FIELD_MEMORY_PERCENT, is_ill ? 100 : 0));
+    QVT_TRY(wire_put_double(request, HEALTH_FIELD_CPU_PERCENT, is_unhealthy ? 100 : 0));
+    QVT_TRY(wire_put_double(request, HEALTH_FIELD_MEMORY_PERCENT, is_unhealthy ? 100 : 0));
     return wire_close(request, health);
 }
 
-static void run_pulse(struct event *event)
+static void run_next_call(struct event *event)
 {
-    struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, pulse);
+    struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, next_call);
     struct buf encoded = BUF_INIT;
-    if (waits_while_stopped(silo, event)) {
+    if (postpone_if_stopped(silo, event)) {
         return;
     }
     if (silo->host == NULL) {
         start_process(silo);
     }
-    enum ask_kind kind = silo->is_leaving ? ASK_UNREGISTER : silo->is_registered ? ASK_HEARTBEAT : ASK_REGISTER;
-    if (kind == ASK_REGISTER) {
+    enum call_kind kind = silo->is_leaving ? CALL_UNREGISTER : silo->is_registered ? CALL_HEARTBEAT : CALL_REGISTER;
+    if (kind == CALL_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
         qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &encoded);
         if (status == QVT_OK && silo->process % 2 == 0) { /* every other process has a lock file */
@@ -281,15 +282,15 @@ static void run_pulse(struct event *event)
                                     qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
         }
         QVT_ASSERT(status == QVT_OK);
-    } else if (kind == ASK_HEARTBEAT) {
+    } else if (kind == CALL_HEARTBEAT) {
         bool is_written = write_load(silo, &encoded) == QVT_OK && write_health(silo, &encoded) == QVT_OK;
         QVT_ASSERT(is_written);
     }
     silo->self.is_empty = host_count(silo->host).is_closed;
-    struct ask ask = silo->self;
-    ask.kind = kind;
-    ask.encoded = buf_slice(&encoded);
-    silo->call = call_tracker(silo, &ask, on_answer);
+    struct call_args args = silo->self;
+    args.kind = kind;
+    args.encoded = buf_slice(&encoded);
+    silo->call = call_tracker(silo, &args, on_answer);
     buf_deinit(&encoded);
 }
 
@@ -300,9 +301,9 @@ void homed_silo_kill(struct homed_silo *silo, int64_t down_us)
     call_cancel(silo->call);
     silo->host = NULL;
     silo->call = NULL;
-    silo->stopped_us = 0;
+    silo->stopped_until_us = 0;
     timeline_remove(&silo->world->timeline, &silo->work);
-    set_in(silo, &silo->pulse, down_us, down_us);
+    schedule_between(silo, &silo->next_call, down_us, down_us);
 }
 
 void homed_silo_harm(struct homed_silo *silo)
@@ -314,12 +315,12 @@ void homed_silo_harm(struct homed_silo *silo)
     case 1: homed_silo_kill(silo, 1000); break;
     case 2:
         world_trace(world, "%s is cut from other silos for %" PRId64 " ms", silo->self.key, for_us / 1000);
-        silo->isolated_us = now_us(silo) + for_us;
+        silo->isolated_until_us = now_us(silo) + for_us;
         break;
     default:
         world_trace(world, "%s is stopped for %" PRId64 " ms", silo->self.key, for_us / 1000);
-        silo->stopped_us = now_us(silo) + for_us;
-        follower_slow(silo->watch, silo->stopped_us);
+        silo->stopped_until_us = now_us(silo) + for_us;
+        watch_client_stall(silo->watch, silo->stopped_until_us);
         break;
     }
 }
@@ -328,15 +329,15 @@ void homed_silo_init(struct homed_silo *silo, struct world *world, unsigned inde
 {
     *silo = (struct homed_silo){
         .world = world,
-        .watch = &world->followers[index],
+        .watch = &world->watches[index],
         .clock = {now_us, now_us, silo},
         .self = {.types = 1, .port = 1 + index, .homed = (int)world->homes.type.without_lease},
         .endpoint = index % world->tracker_count,
-        .pulse = {.index = EVENT_NONE, .run = run_pulse},
+        .next_call = {.index = EVENT_NONE, .run = run_next_call},
         .work = {.index = EVENT_NONE, .run = run_work},
     };
     (void)snprintf(silo->self.key, sizeof silo->self.key, "s%u", index);
     silo->watch->on_record = on_record;
     silo->watch->data = silo;
-    set_in(silo, &silo->pulse, 0, 6000000);
+    schedule_between(silo, &silo->next_call, 0, 6000000);
 }

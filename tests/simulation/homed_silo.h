@@ -10,20 +10,20 @@
 
 struct homed_silo {
     struct world *world;
-    struct follower *watch;
+    struct watch_client *watch;
     struct clock clock;
     struct host *host;       /* NULL: no process runs */
     uint64_t process;        /* a number that no other process has */
-    struct ask self;         /* its id, instance, version and incarnation */
+    struct call_args self;   /* its id, instance, version and incarnation */
     uint8_t predecessor[16]; /* the instance before */
     bool is_registered;
     bool is_leaving;
     unsigned endpoint;
-    int64_t stopped_us;  /* it does nothing before */
-    int64_t isolated_us; /* it reaches no other silo before */
-    struct buf ends;     /* the moves of the next EndMovesRequest, encoded */
-    struct call *call;   /* its registration, heartbeat or farewell */
-    struct event pulse;  /* the next such call, or the start of the next process */
+    int64_t stopped_until_us;  /* it does nothing before */
+    int64_t isolated_until_us; /* it reaches no other silo before */
+    struct buf ends;           /* the moves of the next EndMovesRequest, encoded */
+    struct call *call;         /* its registration, heartbeat or farewell */
+    struct event next_call;    /* the next such call, or the start of the next process */
     struct event work;
 };
 
@@ -36,7 +36,7 @@ void homed_silo_kill(struct homed_silo *silo, int64_t down_us);
 void homed_silo_harm(struct homed_silo *silo);
 
 /* Whether a process runs and is not stopped. */
-bool homed_silo_listens(const struct homed_silo *silo);
+bool homed_silo_is_responsive(const struct homed_silo *silo);
 
 /* The host may have work. */
 void homed_silo_wake(void *silo);

@@ -19,8 +19,8 @@ static int64_t now_us(const struct homes_judge *judge)
 /* Whether the trackers can keep their promise that no two silos with leases hold a slot. Call it when a rule is at stake. */
 static bool is_store_sound(struct homes_judge *judge)
 {
-    judge->is_store_to_blame |= judge->world->is_loss_unnoticed;
-    return !judge->is_store_to_blame;
+    judge->acted_on_unnoticed_loss |= judge->world->is_loss_unnoticed;
+    return !judge->acted_on_unnoticed_loss;
 }
 
 static bool promises_one_owner(struct homes_judge *judge)
@@ -111,7 +111,7 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
 static qvt_status save_actor(qvt_homed_actor *actor)
 {
     struct world *world = judge_of(actor)->world;
-    if (!world->calm && dice_mille(&world->dice, 50)) {
+    if (!world->faults_are_over && dice_per_mille(&world->dice, 50)) {
         return QVT_UNAVAILABLE;
     }
     QVT_TRY(write_effect(actor));
@@ -177,7 +177,7 @@ static void check_balance(struct homes_judge *judge, const struct home_slot *bef
 /* Rule: the terms of a slot only grow, and its silos change only with its terms. */
 static void check_block(struct homes_judge *judge, const struct change *change, const struct image *image)
 {
-    const struct image *old = server_record(&judge->world->server, RECORD_KIND_HOMES, image_key(image));
+    const struct image *old = store_model_record(&judge->world->store, RECORD_KIND_HOMES, image_key(image));
     struct home_slot before[HOME_BLOCK_SLOTS], now[HOME_BLOCK_SLOTS];
     bool is_read = home_block_read(old == NULL ? qvt_slice_make(NULL, 0) : image_value(old), before) &&
                    home_block_read(image_value(image), now);
@@ -197,7 +197,7 @@ static void check_block(struct homes_judge *judge, const struct change *change, 
 
 void homes_judge_append(struct homes_judge *judge, const struct change *change)
 {
-    judge->is_store_to_blame |= judge->world->is_loss_unnoticed;
+    judge->acted_on_unnoticed_loss |= judge->world->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_HOMES) {
             check_block(judge, change, change->puts[i]);
@@ -227,7 +227,7 @@ static void run_next(struct event *event)
     uint32_t first = (uint32_t)(now_us(judge) / SEND_EVERY_US * ACTORS_A_ROUND % HOMES_ACTORS);
     (void)check_owners(judge, false);
     for (unsigned i = 0; i < world->silo_count; i++) {
-        for (uint32_t k = 0; k < ACTORS_A_ROUND && homed_silo_listens(&world->homed_silos[i]); k++) {
+        for (uint32_t k = 0; k < ACTORS_A_ROUND && homed_silo_is_responsive(&world->homed_silos[i]); k++) {
             send_message(judge, &world->homed_silos[i], first + k);
         }
     }
@@ -237,7 +237,7 @@ static void run_next(struct event *event)
 void homes_judge_init(struct homes_judge *judge, struct world *world)
 {
     qvt_without_lease without_lease =
-        dice_mille(&world->dice, 850) ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
+        dice_per_mille(&world->dice, 850) ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
     judge->world = world;
     judge->type = (qvt_homed_type){HOMED_TYPE, without_lease, restore_actor, handle_message, save_actor, end_actor};
     judge->next = (struct event){.index = EVENT_NONE, .run = run_next};
@@ -257,7 +257,7 @@ void homes_judge_end(struct homes_judge *judge)
             BROKEN(judge, "actor %" PRIu32 " gets no messages or has lost its timer when nothing is wrong", i);
         }
     }
-    for (uint32_t i = 0; i + ACTORS_A_ROUND * WORLD_FOLLOWERS < judge->message_count; i++) {
+    for (uint32_t i = 0; i + ACTORS_A_ROUND * WORLD_WATCHES < judge->message_count; i++) {
         const struct sent_message *sent = &judge->messages[i];
         if (!sent->is_answered || (sent->has_travelled && !sent->is_handled && !judge->may_lose_messages)) {
             BROKEN(judge, "message %" PRIu32 " is lost", i);

@@ -34,8 +34,8 @@ struct homes_judge {
     struct sent_message messages[HOMES_MESSAGES];
     uint32_t message_count;
     uint64_t processes;
-    bool may_lose_messages; /* something else than a move has happened to the silos */
-    bool is_store_to_blame; /* trackers acted on such a loss, so only the etags protect the actors from now on */
+    bool may_lose_messages;       /* something else than a move has happened to the silos */
+    bool acted_on_unnoticed_loss; /* trackers acted on such a loss, so only the etags protect the actors from now on */
     struct event next;
 
     /* What the run came to. */

@@ -9,17 +9,17 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-static struct chapter *find_chapter(struct judge *judge, const char *store_id)
+static struct token_log *find_log(struct log_judge *judge, const char *store_id)
 {
-    for (size_t i = 0; i < judge->chapter_count; i++) {
-        if (strcmp(judge->chapters[i].store_id, store_id) == 0) {
-            return &judge->chapters[i];
+    for (size_t i = 0; i < judge->log_count; i++) {
+        if (strcmp(judge->logs[i].store_id, store_id) == 0) {
+            return &judge->logs[i];
         }
     }
     return NULL;
 }
 
-static const struct lost_change *find_lost(const struct judge *judge, const struct position *position)
+static const struct lost_change *find_lost(const struct log_judge *judge, const struct position *position)
 {
     for (size_t i = 0; i < judge->lost_count; i++) {
         if (position_equal(&judge->lost[i].position, position)) {
@@ -29,75 +29,75 @@ static const struct lost_change *find_lost(const struct judge *judge, const stru
     return NULL;
 }
 
-void judge_init(struct judge *judge, struct world *world)
+void log_judge_init(struct log_judge *judge, struct world *world)
 {
     memset(judge, 0, sizeof *judge);
     judge->world = world;
 }
 
-void judge_condition(struct judge *judge, const struct ask *ask)
+void log_judge_conditional_write(struct log_judge *judge, const struct call_args *args)
 {
-    struct condition *condition = &judge->conditions[judge->condition_next++ % JUDGE_CONDITIONS];
-    memcpy(condition->request_id, ask->request_id, sizeof condition->request_id);
-    memcpy(condition->if_match, ask->if_match, sizeof condition->if_match);
+    struct condition *condition = &judge->conditions[judge->condition_next++ % LOG_JUDGE_CONDITIONS];
+    memcpy(condition->request_id, args->request_id, sizeof condition->request_id);
+    memcpy(condition->if_match, args->if_match, sizeof condition->if_match);
 }
 
 /* ---- the log ---- */
 
-static struct chapter *begin_chapter(struct judge *judge, const char *store_id)
+static struct token_log *begin_log(struct log_judge *judge, const char *store_id)
 {
-    QVT_ASSERT(judge->chapter_count < JUDGE_STORES);
-    struct chapter *chapter = &judge->chapters[judge->chapter_count++];
-    memset(chapter, 0, sizeof *chapter);
-    memcpy(chapter->store_id, store_id, sizeof chapter->store_id);
-    return chapter;
+    QVT_ASSERT(judge->log_count < LOG_JUDGE_STORES);
+    struct token_log *log = &judge->logs[judge->log_count++];
+    memset(log, 0, sizeof *log);
+    memcpy(log->store_id, store_id, sizeof log->store_id);
+    return log;
 }
 
-void judge_forgotten(struct judge *judge)
+void log_judge_cluster_deleted(struct log_judge *judge)
 {
-    const struct chapter *last = &judge->chapters[judge->chapter_count - 1];
+    const struct token_log *last = &judge->logs[judge->log_count - 1];
     judge->epoch++;
     /* What was made for the requests is gone: a late one may be carried out again. */
-    memset(judge->made, 0, sizeof judge->made);
+    memset(judge->request_tokens, 0, sizeof judge->request_tokens);
     world_trace(judge->world, "the store forgets %.4s at revision %" PRIu64, last->store_id, last->head);
 }
 
-void judge_reset(struct judge *judge)
+void log_judge_new_store_id(struct log_judge *judge)
 {
-    const struct position *head = &judge->world->server.primary.head;
-    struct chapter *chapter = begin_chapter(judge, head->store_id);
+    const struct position *head = &judge->world->store.primary.head;
+    struct token_log *log = begin_log(judge, head->store_id);
     judge->epoch++;
     world_trace(judge->world, "store_id %.4s at revision %" PRIu64, head->store_id, head->revision);
-    QVT_ASSERT(head->revision < JUDGE_LOG);
-    chapter->head = head->revision;
-    chapter->tokens[chapter->head] = head->token;
+    QVT_ASSERT(head->revision < LOG_JUDGE_LOG);
+    log->head = head->revision;
+    log->tokens[log->head] = head->token;
 }
 
 /* Rule: one revision after the other, each following the token before, in one store_id after the other. */
-static void check_chain(struct judge *judge, const struct change *change)
+static void check_chain(struct log_judge *judge, const struct change *change)
 {
-    struct chapter *chapter = find_chapter(judge, change->position.store_id);
-    if (chapter == NULL) {
-        chapter = begin_chapter(judge, change->position.store_id);
+    struct token_log *log = find_log(judge, change->position.store_id);
+    if (log == NULL) {
+        log = begin_log(judge, change->position.store_id);
     }
     /* A refill begins at any revision. It may arrive a second time if a fail-over has lost it. */
-    if (chapter->head == 0) {
-        chapter->head = change->position.revision - 1;
+    if (log->head == 0) {
+        log->head = change->position.revision - 1;
     }
-    if (change->position.revision != chapter->head + 1) {
+    if (change->position.revision != log->head + 1) {
         BROKEN(judge, "a change is appended at revision %" PRIu64 " after %" PRIu64, change->position.revision,
-               chapter->head);
+               log->head);
         return;
     }
-    if (change->position.token == 0 || change->previous_token != chapter->tokens[chapter->head]) {
+    if (change->position.token == 0 || change->previous_token != log->tokens[log->head]) {
         BROKEN(judge, "revision %" PRIu64 " does not follow the token before it", change->position.revision);
     }
-    QVT_ASSERT(change->position.revision < JUDGE_LOG);
-    chapter->head = change->position.revision;
-    chapter->tokens[chapter->head] = change->position.token;
+    QVT_ASSERT(change->position.revision < LOG_JUDGE_LOG);
+    log->head = change->position.revision;
+    log->tokens[log->head] = change->position.token;
 }
 
-static bool is_lost(const struct judge *judge, uint64_t token)
+static bool is_lost(const struct log_judge *judge, uint64_t token)
 {
     size_t i = 0;
     while (i < judge->lost_count && judge->lost[i].position.token != token) {
@@ -107,24 +107,24 @@ static bool is_lost(const struct judge *judge, uint64_t token)
 }
 
 /* Rule: a request is carried out once, unless the store lost what was made for it. */
-static void check_once(struct judge *judge, const struct change *change)
+static void check_applied_once(struct log_judge *judge, const struct change *change)
 {
     uint64_t number = world_request_number(change->request_id);
     if (number == 0) {
         return;
     }
-    QVT_ASSERT(number < JUDGE_REQUESTS);
-    if (judge->made[number] != 0 && !is_lost(judge, judge->made[number])) {
+    QVT_ASSERT(number < LOG_JUDGE_REQUESTS);
+    if (judge->request_tokens[number] != 0 && !is_lost(judge, judge->request_tokens[number])) {
         BROKEN(judge, "request q%" PRIu64 " is carried out a second time at revision %" PRIu64, number,
                change->position.revision);
     }
-    judge->made[number] = change->position.token;
+    judge->request_tokens[number] = change->position.token;
 }
 
 /* Rule: a write with if_match finds the record as its sender saw it. */
-static void check_condition(struct judge *judge, const struct change *change)
+static void check_condition(struct log_judge *judge, const struct change *change)
 {
-    for (size_t i = 0; i < JUDGE_CONDITIONS && change->request_id.len > 0; i++) {
+    for (size_t i = 0; i < LOG_JUDGE_CONDITIONS && change->request_id.len > 0; i++) {
         const struct condition *condition = &judge->conditions[i];
         if (!qvt_slice_equal(qvt_slice_text(condition->request_id), change->request_id)) {
             continue;
@@ -134,7 +134,7 @@ static void check_condition(struct judge *judge, const struct change *change)
         uint32_t kind = is_put ? image_kind(change->puts[0]) : change->deletes[0].kind;
         qvt_slice key = is_put ? image_key(change->puts[0]) : change->deletes[0].key;
         char etag[POSITION_TEXT_MAX] = "";
-        world_etag(judge->world, server_record(&judge->world->server, kind, key), etag);
+        world_etag(judge->world, store_model_record(&judge->world->store, kind, key), etag);
         if (strcmp(etag, condition->if_match) != 0) {
             BROKEN(judge, "a write with if_match %s was made over %s", condition->if_match, etag);
         }
@@ -142,12 +142,12 @@ static void check_condition(struct judge *judge, const struct change *change)
 }
 
 /* Rule: no incarnation expires whose renewal was confirmed, within its lease. */
-static void check_expired(struct judge *judge, const struct mirror_silo *silo)
+static void check_expired(struct log_judge *judge, const struct mirror_silo *silo)
 {
     int64_t now_us = judge->world->timeline.now_us;
     judge->expired++;
     for (size_t i = 0; i < judge->confirmed_count; i++) {
-        const struct confirmed *confirmed = &judge->confirmed[i];
+        const struct confirmed_lease *confirmed = &judge->confirmed[i];
         if (confirmed->incarnation == silo->incarnation && now_us < confirmed->until_us) {
             BROKEN(judge, "silo %.*s is expired %" PRId64 " ms before its confirmed lease is over", (int)silo->id.len,
                    (const char *)silo->id.data, (confirmed->until_us - now_us) / 1000);
@@ -156,11 +156,11 @@ static void check_expired(struct judge *judge, const struct mirror_silo *silo)
 }
 
 /* Rules: an incarnation's status only moves forward and DEAD is final; a higher incarnation supersedes for ever. */
-static void check_silo(struct judge *judge, const struct change *change, struct image *image)
+static void check_silo(struct log_judge *judge, const struct change *change, struct image *image)
 {
     struct mirror_silo silo;
     struct mirror_silo old;
-    struct image *before = server_record(&judge->world->server, RECORD_KIND_SILO, image_key(image));
+    struct image *before = store_model_record(&judge->world->store, RECORD_KIND_SILO, image_key(image));
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
     world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %d", (int)silo.id.len, (const char *)silo.id.data,
@@ -186,7 +186,7 @@ static void check_silo(struct judge *judge, const struct change *change, struct 
 }
 
 /* Whoever writes a policy after it was lost has said what it is to be. */
-static void settle_policy(struct judge *judge, qvt_slice key)
+static void forget_lost_policy(struct log_judge *judge, qvt_slice key)
 {
     for (size_t i = 0; i < judge->policy_count; i++) {
         if (qvt_slice_equal(qvt_slice_text(judge->policies[i].key), key)) {
@@ -196,18 +196,18 @@ static void settle_policy(struct judge *judge, qvt_slice key)
     }
 }
 
-static void settle_policies(struct judge *judge, const struct change *change)
+static void forget_rewritten_policies(struct log_judge *judge, const struct change *change)
 {
     if (change->event == CHANGE_EVENT_POLICY_SET) {
-        settle_policy(judge, image_key(change->puts[0]));
+        forget_lost_policy(judge, image_key(change->puts[0]));
     } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         judge->policy_count = 0;
     } else if (change->event == CHANGE_EVENT_POLICY_DELETED) {
-        settle_policy(judge, change->deletes[0].key);
+        forget_lost_policy(judge, change->deletes[0].key);
     }
 }
 
-void judge_append(struct judge *judge, const struct change *change)
+void log_judge_append(struct log_judge *judge, const struct change *change)
 {
     judge->changes++;
     judge->appended_us = judge->world->timeline.now_us;
@@ -215,9 +215,9 @@ void judge_append(struct judge *judge, const struct change *change)
                 change->position.store_id, change->event, change->put_count, (int)change->request_id.len,
                 (const char *)change->request_id.data);
     check_chain(judge, change);
-    check_once(judge, change);
+    check_applied_once(judge, change);
     check_condition(judge, change);
-    settle_policies(judge, change);
+    forget_rewritten_policies(judge, change);
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
             check_silo(judge, change, change->puts[i]);
@@ -227,14 +227,13 @@ void judge_append(struct judge *judge, const struct change *change)
 
 /* ---- what is shown ---- */
 
-static bool is_in_log(struct judge *judge, const struct position *position)
+static bool is_in_log(struct log_judge *judge, const struct position *position)
 {
-    const struct chapter *chapter = find_chapter(judge, position->store_id);
-    return chapter != NULL && position->revision <= chapter->head &&
-           chapter->tokens[position->revision] == position->token;
+    const struct token_log *log = find_log(judge, position->store_id);
+    return log != NULL && position->revision <= log->head && log->tokens[position->revision] == position->token;
 }
 
-void judge_shown(struct judge *judge, const char *who, const struct position *position)
+void log_judge_position(struct log_judge *judge, const char *who, const struct position *position)
 {
     if (position->revision > 0 && !is_in_log(judge, position) && find_lost(judge, position) == NULL) {
         BROKEN(judge, "%s shows revision %" PRIu64 " of %.4s with a token that the log never had", who,
@@ -242,181 +241,183 @@ void judge_shown(struct judge *judge, const char *who, const struct position *po
     }
 }
 
-void judge_mirror(struct judge *judge, const struct tracker *tracker, const struct position *before,
-                  const struct position *after)
+void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
+                      const struct position *after)
 {
     if (before->revision > 0 && strcmp(before->store_id, after->store_id) == 0 && after->revision < before->revision) {
         BROKEN(judge, "%s goes back from revision %" PRIu64 " to %" PRIu64 " of one store_id", tracker->name,
                before->revision, after->revision);
     }
-    judge_shown(judge, tracker->name, after);
+    log_judge_position(judge, tracker->name, after);
 }
 
 /* ---- what clients are told ---- */
 
-void witness_init(struct witness *witness, struct world *world, const struct ask *ask)
+void store_state_init(struct store_state *at_send, struct world *world, const struct call_args *args)
 {
-    bool policy = ask->kind == ASK_SET_POLICY || ask->kind == ASK_DELETE_POLICY || ask->kind == ASK_GET_POLICY;
-    struct image *record =
-        ask->kind >= ASK_FIND
-            ? NULL /* the answer is about more than one record */
-            : server_record(&world->server, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO, qvt_slice_text(ask->key));
-    witness->head = world->server.primary.head;
-    witness->record = record == NULL ? NULL : image_ref(record);
-    witness->epoch = world->judge.epoch;
+    bool policy = args->kind == CALL_SET_POLICY || args->kind == CALL_DELETE_POLICY || args->kind == CALL_GET_POLICY;
+    struct image *record = args->kind >= CALL_FIND
+                               ? NULL /* the answer is about more than one record */
+                               : store_model_record(&world->store, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO,
+                                                    qvt_slice_text(args->key));
+    at_send->head = world->store.primary.head;
+    at_send->record = record == NULL ? NULL : image_ref(record);
+    at_send->epoch = world->log_judge.epoch;
 }
 
-void witness_deinit(struct witness *witness)
+void store_state_deinit(struct store_state *at_send)
 {
-    image_unref(witness->record);
+    image_unref(at_send->record);
 }
 
-static void confirm(struct judge *judge, uint64_t incarnation, int64_t until_us)
+static void note_confirmed_lease(struct log_judge *judge, uint64_t incarnation, int64_t until_us)
 {
     size_t i = 0;
     while (i < judge->confirmed_count && judge->confirmed[i].incarnation != incarnation) {
         i++;
     }
     if (i == judge->confirmed_count) {
-        QVT_ASSERT(i < JUDGE_LEASES);
-        judge->confirmed[judge->confirmed_count++] = (struct confirmed){incarnation, until_us};
+        QVT_ASSERT(i < LOG_JUDGE_LEASES);
+        judge->confirmed[judge->confirmed_count++] = (struct confirmed_lease){incarnation, until_us};
     } else if (judge->confirmed[i].until_us < until_us) {
         judge->confirmed[i].until_us = until_us;
     }
 }
 
 /* Whether the record was the same from when the call was sent until now. */
-static bool is_untouched(const struct judge *judge, const struct witness *witness)
+static bool is_record_unchanged(const struct log_judge *judge, const struct store_state *at_send)
 {
-    const struct server *server = &judge->world->server;
-    if (witness->epoch != judge->epoch) {
+    const struct store_model *store = &judge->world->store;
+    if (at_send->epoch != judge->epoch) {
         return false;
     }
-    if (witness->record == NULL) {
-        return position_equal(&witness->head, &server->primary.head);
+    if (at_send->record == NULL) {
+        return position_equal(&at_send->head, &store->primary.head);
     }
-    return server_record(server, image_kind(witness->record), image_key(witness->record)) == witness->record;
+    return store_model_record(store, image_kind(at_send->record), image_key(at_send->record)) == at_send->record;
 }
 
 /* Rule: a refusal is an answer about a head of the time of the call. */
-static void check_silo_refusal(struct judge *judge, const struct ask *ask, const struct reply *reply,
+static void check_silo_refusal(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                                const struct mirror_silo *silo)
 {
     bool dead = silo->status == SILO_STATUS_DEAD;
-    bool same_instance = qvt_slice_equal(silo->instance_id, qvt_slice_make(ask->instance, sizeof ask->instance));
-    uint64_t mine = ask->kind == ASK_REGISTER ? ask->held : ask->incarnation;
+    bool same_instance = qvt_slice_equal(silo->instance_id, qvt_slice_make(args->instance, sizeof args->instance));
+    uint64_t mine = args->kind == CALL_REGISTER ? args->held : args->incarnation;
     if (strcmp(reply->reason, "SILO_NOT_FOUND") == 0) {
-        BROKEN(judge, "%s is refused as unknown, and was there all the time", ask->key);
+        BROKEN(judge, "%s is refused as unknown, and was there all the time", args->key);
     } else if (strcmp(reply->reason, "LEASE_EXPIRED") == 0 && !dead && (mine == 0 || mine == silo->incarnation)) {
-        BROKEN(judge, "%s is told that its lease expired, and was alive all the time", ask->key);
+        BROKEN(judge, "%s is told that its lease expired, and was alive all the time", args->key);
     } else if (strcmp(reply->reason, "SUPERSEDED") == 0 &&
-               (mine >= silo->incarnation || (ask->kind == ASK_REGISTER && same_instance))) {
-        BROKEN(judge, "%s is told that it was superseded, and was not", ask->key);
+               (mine >= silo->incarnation || (args->kind == CALL_REGISTER && same_instance))) {
+        BROKEN(judge, "%s is told that it was superseded, and was not", args->key);
     }
 }
 
-static void check_refusal(struct judge *judge, const struct ask *ask, const struct reply *reply,
-                          const struct witness *witness)
+static void check_refusal(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                          const struct store_state *at_send)
 {
     char etag[POSITION_TEXT_MAX] = "";
     judge->refused++;
     if (strcmp(reply->reason, "HISTORY_LOST") == 0 && judge->epoch == 0) {
-        BROKEN(judge, "min_position %" PRIu64 " is called lost, and is in the log", ask->min_position.revision);
+        BROKEN(judge, "min_position %" PRIu64 " is called lost, and is in the log", args->min_position.revision);
     }
-    if (!is_untouched(judge, witness)) {
+    if (!is_record_unchanged(judge, at_send)) {
         return;
     }
-    world_etag(judge->world, witness->record, etag);
-    if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, ask->if_match) == 0) {
-        BROKEN(judge, "if_match %s of %s is refused, and was right all the time", ask->if_match, ask->key);
+    world_etag(judge->world, at_send->record, etag);
+    if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, args->if_match) == 0) {
+        BROKEN(judge, "if_match %s of %s is refused, and was right all the time", args->if_match, args->key);
     }
     struct mirror_silo silo;
-    if (witness->record != NULL && image_kind(witness->record) == RECORD_KIND_SILO &&
-        silo_view_parse(&silo, witness->record) == QVT_OK && (ask_is_write(ask) || ask->kind == ASK_HEARTBEAT)) {
-        check_silo_refusal(judge, ask, reply, &silo);
+    if (at_send->record != NULL && image_kind(at_send->record) == RECORD_KIND_SILO &&
+        silo_view_parse(&silo, at_send->record) == QVT_OK && (call_is_write(args) || args->kind == CALL_HEARTBEAT)) {
+        check_silo_refusal(judge, args, reply, &silo);
     }
 }
 
-static bool is_own_change(const struct judge *judge, const struct ask *ask, const struct position *position)
+static bool is_own_change(const struct log_judge *judge, const struct call_args *args, const struct position *position)
 {
-    const struct history *history = &judge->world->server.primary.history;
+    const struct history *history = &judge->world->store.primary.history;
     const struct change *change = history_at(history, position->revision);
-    return ask->request_id[0] != '\0' && change != NULL && change->position.token == position->token &&
-           qvt_slice_equal(change->request_id, qvt_slice_text(ask->request_id));
+    return args->request_id[0] != '\0' && change != NULL && change->position.token == position->token &&
+           qvt_slice_equal(change->request_id, qvt_slice_text(args->request_id));
 }
 
 /* Rules: an acknowledged write is in the log; that nothing was to be changed is an answer about a head of that time. */
-static void check_write(struct judge *judge, const struct ask *ask, const struct reply *reply,
-                        const struct witness *witness)
+static void check_write(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                        const struct store_state *at_send)
 {
     struct lost_change *lost = (struct lost_change *)(uintptr_t)find_lost(judge, &reply->position);
     judge->acknowledged++;
-    judge_shown(judge, ask->key, &reply->position);
+    log_judge_position(judge, args->key, &reply->position);
     if (lost != NULL) {
         lost->acknowledged = true;
     }
-    bool comparable = witness->epoch == judge->epoch && witness->head.revision > 0 &&
-                      strcmp(witness->head.store_id, reply->position.store_id) == 0;
-    if (comparable && reply->position.revision < witness->head.revision &&
-        !is_own_change(judge, ask, &reply->position)) {
+    bool comparable = at_send->epoch == judge->epoch && at_send->head.revision > 0 &&
+                      strcmp(at_send->head.store_id, reply->position.store_id) == 0;
+    if (comparable && reply->position.revision < at_send->head.revision &&
+        !is_own_change(judge, args, &reply->position)) {
         BROKEN(judge, "a write of %s is answered from revision %" PRIu64 ", and %" PRIu64 " was there before it came",
-               ask->key, reply->position.revision, witness->head.revision);
+               args->key, reply->position.revision, at_send->head.revision);
     }
 }
 
 /* Rules: a read is not older than its min_position; a linearizable one than what was there when it was sent. */
-static void check_read(struct judge *judge, const struct ask *ask, const struct reply *reply,
-                       const struct witness *witness)
+static void check_read(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                       const struct store_state *at_send)
 {
-    const struct position *least = &ask->min_position;
+    const struct position *least = &args->min_position;
     judge->reads++;
-    judge_shown(judge, ask->key, &reply->position);
+    log_judge_position(judge, args->key, &reply->position);
     if (strcmp(least->store_id, reply->position.store_id) == 0 && reply->position.revision < least->revision) {
-        BROKEN(judge, "a read of %s is older than its min_position", ask->key);
+        BROKEN(judge, "a read of %s is older than its min_position", args->key);
     }
-    bool comparable = ask->linearizable && witness->epoch == judge->epoch && !reply->stale;
-    if (comparable && witness->head.revision > 0 &&
-        (strcmp(witness->head.store_id, reply->position.store_id) != 0 ||
-         reply->position.revision < witness->head.revision)) {
+    bool comparable = args->linearizable && at_send->epoch == judge->epoch && !reply->stale;
+    if (comparable && at_send->head.revision > 0 &&
+        (strcmp(at_send->head.store_id, reply->position.store_id) != 0 ||
+         reply->position.revision < at_send->head.revision)) {
         BROKEN(judge, "a linearizable read of %s shows revision %" PRIu64 ", and %" PRIu64 " was there before",
-               ask->key, reply->position.revision, witness->head.revision);
+               args->key, reply->position.revision, at_send->head.revision);
     }
     char etag[POSITION_TEXT_MAX] = "";
     /* Until a loss is noticed, reads show what was lost. */
-    bool is_current = strcmp(reply->position.store_id, judge->world->server.primary.head.store_id) == 0;
-    if (witness->record != NULL && is_current && is_untouched(judge, witness) &&
+    bool is_current = strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0;
+    if (at_send->record != NULL && is_current && is_record_unchanged(judge, at_send) &&
         find_lost(judge, &reply->position) == NULL &&
-        reply->position.revision >= image_origin(witness->record).revision) {
-        world_etag(judge->world, witness->record, etag);
+        reply->position.revision >= image_origin(at_send->record).revision) {
+        world_etag(judge->world, at_send->record, etag);
         if (strcmp(etag, reply->etag) != 0) {
-            BROKEN(judge, "a read of %s at revision %" PRIu64 " shows %s instead of %s", ask->key,
+            BROKEN(judge, "a read of %s at revision %" PRIu64 " shows %s instead of %s", args->key,
                    reply->position.revision, reply->etag, etag);
         }
     }
 }
 
-void judge_reply(struct judge *judge, const struct ask *ask, const struct reply *reply, const struct witness *witness)
+void log_judge_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                     const struct store_state *at_send)
 {
     if (reply->status == QVT_DEADLINE_EXCEEDED || reply->status == QVT_UNAVAILABLE) {
         judge->uncertain++;
     } else if (reply->status != QVT_OK) {
-        check_refusal(judge, ask, reply, witness);
-    } else if (ask->kind == ASK_HEARTBEAT) {
-        judge_shown(judge, ask->key, &reply->position);
+        check_refusal(judge, args, reply, at_send);
+    } else if (args->kind == CALL_HEARTBEAT) {
+        log_judge_position(judge, args->key, &reply->position);
         /* A fail-over loses renewals too. */
-        if (witness->epoch == judge->epoch) {
-            confirm(judge, reply->incarnation, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
+        if (at_send->epoch == judge->epoch) {
+            note_confirmed_lease(judge, reply->incarnation, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
         }
-    } else if (ask_is_write(ask)) {
-        check_write(judge, ask, reply, witness);
+    } else if (call_is_write(args)) {
+        check_write(judge, args, reply, at_send);
     } else {
-        check_read(judge, ask, reply, witness);
+        check_read(judge, args, reply, at_send);
     }
 }
 
 /* ---- fail-over ---- */
 
-static unsigned mirrors_at(const struct judge *judge, const struct position *position, uint64_t *boots)
+static unsigned trackers_that_reached(const struct log_judge *judge, const struct position *position,
+                                      uint64_t *processes)
 {
     unsigned mask = 0;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
@@ -424,66 +425,66 @@ static unsigned mirrors_at(const struct judge *judge, const struct position *pos
         bool has = tracker->up && strcmp(tracker->head.store_id, position->store_id) == 0 &&
                    tracker->head.revision >= position->revision;
         mask |= has ? 1u << i : 0u;
-        boots[i] = tracker->boot;
+        processes[i] = tracker->process;
     }
     return mask;
 }
 
-void judge_data_changed(struct judge *judge)
+void log_judge_after_data_loss(struct log_judge *judge)
 {
-    const struct position *head = &judge->world->server.primary.head;
+    const struct position *head = &judge->world->store.primary.head;
     judge->epoch++;
     judge->confirmed_count = 0;
-    struct chapter *chapter = judge->chapter_count == 0 ? NULL : &judge->chapters[judge->chapter_count - 1];
-    if (chapter == NULL) {
+    struct token_log *log = judge->log_count == 0 ? NULL : &judge->logs[judge->log_count - 1];
+    if (log == NULL) {
         return;
     }
-    uint64_t kept = strcmp(chapter->store_id, head->store_id) == 0 ? head->revision : 0;
-    for (; chapter->head > kept; chapter->head--) {
+    uint64_t kept = strcmp(log->store_id, head->store_id) == 0 ? head->revision : 0;
+    for (; log->head > kept; log->head--) {
         /* A history that was restored has no changes before its first one. */
-        if (chapter->tokens[chapter->head] == 0) {
+        if (log->tokens[log->head] == 0) {
             continue;
         }
-        QVT_ASSERT(judge->lost_count < JUDGE_LOST);
+        QVT_ASSERT(judge->lost_count < LOG_JUDGE_LOST);
         struct lost_change *lost = &judge->lost[judge->lost_count++];
-        *lost = (struct lost_change){.position = {.revision = chapter->head, .token = chapter->tokens[chapter->head]}};
-        memcpy(lost->position.store_id, chapter->store_id, sizeof lost->position.store_id);
-        lost->seen_by = mirrors_at(judge, &lost->position, lost->boots);
-        chapter->tokens[chapter->head] = 0;
+        *lost = (struct lost_change){.position = {.revision = log->head, .token = log->tokens[log->head]}};
+        memcpy(lost->position.store_id, log->store_id, sizeof lost->position.store_id);
+        lost->seen_by = trackers_that_reached(judge, &lost->position, lost->processes);
+        log->tokens[log->head] = 0;
     }
 }
 
-void judge_emptying(struct judge *judge)
+void log_judge_before_emptying(struct log_judge *judge)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     /* What was made for the requests is gone: they may be carried out again. */
-    memset(judge->made, 0, sizeof judge->made);
+    memset(judge->request_tokens, 0, sizeof judge->request_tokens);
     /* If admins delete the cluster, a replica that missed a whole history cannot tell whether that was such a deletion. */
-    for (size_t i = 0; judge->world->deletes && truth->head.revision > 0 && i < judge->policy_count; i++) {
-        struct position first = truth->head;
-        uint64_t boots[WORLD_TRACKERS];
+    for (size_t i = 0; judge->world->deletes && node->head.revision > 0 && i < judge->policy_count; i++) {
+        struct position first = node->head;
+        uint64_t processes[WORLD_TRACKERS];
         first.revision = 0;
-        judge->policies[i].known_by &= mirrors_at(judge, &first, boots);
+        judge->policies[i].known_by &= trackers_that_reached(judge, &first, processes);
     }
-    for (size_t i = 0; i < truth->record_count; i++) {
-        qvt_slice key = image_key(truth->records[i]);
-        if (image_kind(truth->records[i]) != RECORD_KIND_POLICY) {
+    for (size_t i = 0; i < node->record_count; i++) {
+        qvt_slice key = image_key(node->records[i]);
+        if (image_kind(node->records[i]) != RECORD_KIND_POLICY) {
             continue;
         }
-        settle_policy(judge, key);
-        QVT_ASSERT(judge->policy_count < JUDGE_POLICIES && key.len < sizeof judge->policies[0].key);
+        forget_lost_policy(judge, key);
+        QVT_ASSERT(judge->policy_count < LOG_JUDGE_POLICIES && key.len < sizeof judge->policies[0].key);
         struct lost_policy *lost = &judge->policies[judge->policy_count++];
         *lost = (struct lost_policy){.known_by = 0};
         memcpy(lost->key, key.data, key.len);
-        lost->known_by = mirrors_at(judge, &truth->head, lost->boots);
+        lost->known_by = trackers_that_reached(judge, &node->head, lost->processes);
     }
 }
 
 /* Whether one of these replicas is still the process that it was. */
-static bool has_survivor(const struct judge *judge, unsigned replicas, const uint64_t *boots)
+static bool has_survivor(const struct log_judge *judge, unsigned trackers, const uint64_t *processes)
 {
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
-        if ((replicas >> i & 1u) != 0 && judge->world->trackers[i].boot == boots[i]) {
+        if ((trackers >> i & 1u) != 0 && judge->world->trackers[i].process == processes[i]) {
             return true;
         }
     }
@@ -491,50 +492,50 @@ static bool has_survivor(const struct judge *judge, unsigned replicas, const uin
 }
 
 /* Rule: a policy that the store lost comes back if a replica that knew it lives on. */
-static void check_policies(struct judge *judge)
+static void check_policies(struct log_judge *judge)
 {
     for (size_t i = 0; i < judge->policy_count; i++) {
         const struct lost_policy *lost = &judge->policies[i];
-        if (has_survivor(judge, lost->known_by, lost->boots) &&
-            server_record(&judge->world->server, RECORD_KIND_POLICY, qvt_slice_text(lost->key)) == NULL) {
+        if (has_survivor(judge, lost->known_by, lost->processes) &&
+            store_model_record(&judge->world->store, RECORD_KIND_POLICY, qvt_slice_text(lost->key)) == NULL) {
             BROKEN(judge, "the policy of %s was lost, and a replica knew it", lost->key);
         }
     }
 }
 
-static bool is_living(const struct truth *truth, uint64_t incarnation)
+static bool is_living(const struct store_node *node, uint64_t incarnation)
 {
     struct mirror_silo silo;
     size_t i = 0;
-    while (i < truth->record_count &&
-           (image_kind(truth->records[i]) != RECORD_KIND_SILO || silo_view_parse(&silo, truth->records[i]) != QVT_OK ||
+    while (i < node->record_count &&
+           (image_kind(node->records[i]) != RECORD_KIND_SILO || silo_view_parse(&silo, node->records[i]) != QVT_OK ||
             silo.incarnation != incarnation || silo.status == SILO_STATUS_DEAD)) {
         i++;
     }
-    return i < truth->record_count;
+    return i < node->record_count;
 }
 
 /* Rule: no lease stays that no living silo has. */
-static void check_leases(struct judge *judge)
+static void check_leases(struct log_judge *judge)
 {
-    const struct truth *truth = &judge->world->server.primary;
-    for (size_t i = 0; i < truth->lease_count; i++) {
-        if (!is_living(truth, truth->leases[i].incarnation)) {
+    const struct store_node *node = &judge->world->store.primary;
+    for (size_t i = 0; i < node->lease_count; i++) {
+        if (!is_living(node, node->leases[i].incarnation)) {
             BROKEN(judge, "the lease of incarnation %" PRIu64 " belongs to no living silo",
-                   truth->leases[i].incarnation);
+                   node->leases[i].incarnation);
         }
     }
 }
 
 /* Rule: what a fail-over lost, and somebody had seen, belongs to a store_id that is closed; unless an append that was
  * repeated made the same change again. */
-void judge_end(struct judge *judge)
+void log_judge_end(struct log_judge *judge)
 {
-    const struct position *head = &judge->world->server.primary.head;
+    const struct position *head = &judge->world->store.primary.head;
     for (size_t i = 0; i < judge->lost_count; i++) {
         const struct lost_change *lost = &judge->lost[i];
         bool open = strcmp(lost->position.store_id, head->store_id) == 0;
-        if (open && !is_in_log(judge, &lost->position) && has_survivor(judge, lost->seen_by, lost->boots)) {
+        if (open && !is_in_log(judge, &lost->position) && has_survivor(judge, lost->seen_by, lost->processes)) {
             BROKEN(judge, "revision %" PRIu64 " was lost, and its store_id goes on", lost->position.revision);
         }
     }

@@ -8,19 +8,19 @@
 struct world;
 struct tracker;
 
-#define JUDGE_STORES 64u
-#define JUDGE_LOG 8192u
-#define JUDGE_LOST JUDGE_LOG
-#define JUDGE_LEASES 2048u
-#define JUDGE_CONDITIONS 64u
-#define JUDGE_REQUESTS 65536u
-#define JUDGE_POLICIES 32u
+#define LOG_JUDGE_STORES 64u
+#define LOG_JUDGE_LOG 8192u
+#define LOG_JUDGE_LOST LOG_JUDGE_LOG
+#define LOG_JUDGE_LEASES 2048u
+#define LOG_JUDGE_CONDITIONS 64u
+#define LOG_JUDGE_REQUESTS 65536u
+#define LOG_JUDGE_POLICIES 32u
 
 /* One store_id's history: tokens by revision, as the primary has them. */
-struct chapter {
+struct token_log {
     char store_id[STORE_ID_LEN + 1u];
     uint64_t head;
-    uint64_t tokens[JUDGE_LOG];
+    uint64_t tokens[LOG_JUDGE_LOG];
 };
 
 /* A change that a fail-over dropped. */
@@ -28,11 +28,11 @@ struct lost_change {
     struct position position;
     bool acknowledged;
     unsigned seen_by; /* a bit a replica whose mirror had it then */
-    uint64_t boots[8];
+    uint64_t processes[8];
 };
 
 /* A renewal that a silo was told of. */
-struct confirmed {
+struct confirmed_lease {
     uint64_t incarnation;
     int64_t until_us; /* of the timeline, at the least */
 };
@@ -41,7 +41,7 @@ struct confirmed {
 struct lost_policy {
     char key[16];
     unsigned known_by; /* a bit a replica */
-    uint64_t boots[8];
+    uint64_t processes[8];
 };
 
 /* A write that holds only while a record is as its sender saw it. */
@@ -50,21 +50,21 @@ struct condition {
     char if_match[POSITION_TEXT_MAX];
 };
 
-struct judge {
+struct log_judge {
     struct world *world;
-    struct chapter chapters[JUDGE_STORES];
-    size_t chapter_count;
-    struct lost_change lost[JUDGE_LOST];
+    struct token_log logs[LOG_JUDGE_STORES];
+    size_t log_count;
+    struct lost_change lost[LOG_JUDGE_LOST];
     size_t lost_count;
-    struct lost_policy policies[JUDGE_POLICIES];
+    struct lost_policy policies[LOG_JUDGE_POLICIES];
     size_t policy_count;
-    struct confirmed confirmed[JUDGE_LEASES];
+    struct confirmed_lease confirmed[LOG_JUDGE_LEASES];
     size_t confirmed_count;
-    struct condition conditions[JUDGE_CONDITIONS];
+    struct condition conditions[LOG_JUDGE_CONDITIONS];
     size_t condition_next;
-    uint64_t made[JUDGE_REQUESTS]; /* the token of the change that was made for each request; 0: none */
-    int64_t appended_us;           /* when the log grew last */
-    uint64_t epoch;                /* counts what happened to the store's data from outside */
+    uint64_t request_tokens[LOG_JUDGE_REQUESTS]; /* the token of the change that was made for each request; 0: none */
+    int64_t appended_us;                         /* when the log grew last */
+    uint64_t epoch;                              /* counts what happened to the store's data from outside */
     /* What the run came to. */
     uint64_t changes;
     uint64_t acknowledged;
@@ -77,46 +77,47 @@ struct judge {
 };
 
 /* The store as a call found it when it was sent. */
-struct witness {
+struct store_state {
     struct position head;
     struct image *record; /* a reference; NULL: none */
     uint64_t epoch;
 };
 
-void witness_init(struct witness *witness, struct world *world, const struct ask *ask);
-void witness_deinit(struct witness *witness);
+void store_state_init(struct store_state *at_send, struct world *world, const struct call_args *args);
+void store_state_deinit(struct store_state *at_send);
 
-void judge_init(struct judge *judge, struct world *world);
+void log_judge_init(struct log_judge *judge, struct world *world);
 
 /* A conditional write is about to be sent. */
-void judge_condition(struct judge *judge, const struct ask *ask);
+void log_judge_conditional_write(struct log_judge *judge, const struct call_args *args);
 
 /* The primary is about to make this change. */
-void judge_append(struct judge *judge, const struct change *change);
+void log_judge_append(struct log_judge *judge, const struct change *change);
 
 /* A client was answered, or waited in vain. */
-void judge_reply(struct judge *judge, const struct ask *ask, const struct reply *reply, const struct witness *witness);
+void log_judge_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                     const struct store_state *at_send);
 
 /* A replica's mirror moved. `before` is at revision 0 when it is a new process's. */
-void judge_mirror(struct judge *judge, const struct tracker *tracker, const struct position *before,
-                  const struct position *after);
+void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
+                      const struct position *after);
 
 /* Somebody showed this position: it must be a change of that history. */
-void judge_shown(struct judge *judge, const char *who, const struct position *position);
+void log_judge_position(struct log_judge *judge, const char *who, const struct position *position);
 
 /* The store is about to lose everything: the replicas still know its policies. */
-void judge_emptying(struct judge *judge);
+void log_judge_before_emptying(struct log_judge *judge);
 
 /* The primary's data is another one now: what it lost is remembered. */
-void judge_data_changed(struct judge *judge);
+void log_judge_after_data_loss(struct log_judge *judge);
 
 /* The primary's history was closed: it goes on under another store_id. */
-void judge_reset(struct judge *judge);
+void log_judge_new_store_id(struct log_judge *judge);
 
 /* The store has forgotten a deleted cluster. */
-void judge_forgotten(struct judge *judge);
+void log_judge_cluster_deleted(struct log_judge *judge);
 
 /* Nothing is wrong any more, and everything has settled. */
-void judge_end(struct judge *judge);
+void log_judge_end(struct log_judge *judge);
 
 #endif

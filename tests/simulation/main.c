@@ -70,7 +70,7 @@ static bool read_plan(struct run_plan *plan, int argc, char **argv)
     return true;
 }
 
-static void add(const struct judge *judge, const struct upgrade_judge *upgrades)
+static void add_common_totals(const struct log_judge *judge, const struct upgrade_judge *upgrades)
 {
     total.steps += upgrades->steps;
     total.drained += upgrades->drained;
@@ -93,9 +93,9 @@ static void add_release(const struct world *world)
     total.completed += world->releases.has_completed;
     total.put_back += world->decisions.put_back;
     total.unguarded += world->release.is_unguarded;
-    total.started += world->builds.started;
-    total.replaced += world->builds.replaced;
-    total.found += world->builds.found;
+    total.started += world->auto_rollouts.started;
+    total.replaced += world->auto_rollouts.replaced;
+    total.found += world->auto_rollouts.found;
 }
 
 static void add_services(const struct world *world)
@@ -110,7 +110,7 @@ static void add_services(const struct world *world)
     total.unreachable += world->reach.unreachable;
     total.stopped += world->reach.stopped;
     total.excused += world->reach.excused;
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+    for (unsigned i = 0; i < TEAMS; i++) {
         total.by_hand += world->teams[i].has_started_by_hand;
         total.unguarded += world->services.cases[i].was_forgotten;
     }
@@ -122,9 +122,9 @@ static void add_callers(const struct world *world)
     total.cancelled += world->needs.cancelled;
     total.let_go += world->needs.let_go;
     total.excused += world->needs.excused;
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
-        total.left += world->pipelines[i].left;
-        total.kept += world->pipelines[i].refused;
+    for (unsigned i = 0; i < TEAMS; i++) {
+        total.left += world->teardowns[i].left;
+        total.kept += world->teardowns[i].refused;
     }
 }
 
@@ -203,14 +203,14 @@ int main(int argc, char **argv)
     unsigned broken = 0;
     for (uint64_t seed = plan.from; seed < plan.from + plan.count && broken < broken_max; seed++) {
         world_run(&world, seed, plan.story, plan.tracing);
-        add(&world.judge, &world.upgrades);
+        add_common_totals(&world.log_judge, &world.upgrades);
         add_release(&world);
         add_services(&world);
         add_callers(&world);
         total.homed_calls += world.homes.calls;
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;
-        total.blamed += world.homes.is_store_to_blame;
+        total.blamed += world.homes.acted_on_unnoticed_loss;
         if (world.broken[0] != '\0') {
             print_broken(&plan, seed, world.broken, argv[0]);
             broken++;

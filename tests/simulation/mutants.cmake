@@ -5,7 +5,7 @@
 #       The arguments go to the simulation, and some story must then break a rule. No product has the copy.
 
 qvt_mutant(lost_compare tests/simulation/store_model.c
-    "if (!position_equal(append->expected, &server->primary.head)) {"
+    "if (!position_equal(append->expected, &store->primary.head)) {"
     "if (append->expected == NULL) {")
 qvt_mutant(expiry_without_condition server/replica/commit.c
     "replica->lapsed[replica->append.lapsed_count++] = silo->incarnation"

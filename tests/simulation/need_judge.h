@@ -5,50 +5,50 @@
 #define QVT_TESTS_SIMULATION_NEED_JUDGE_H
 
 #include "server/record/change.h"
-#include "tests/simulation/version_caller.h"
 #include "tests/simulation/service_judge.h"
+#include "tests/simulation/version_caller.h"
 
 #define NEED_JUDGE_REQUESTS 1024u
 
 /* What a tracker has heard of a caller's query. */
-struct need_hearing {
-    uint64_t boot; /* of the process that has answered it; 0: none has */
+struct answered_query {
+    uint64_t process; /* of the process that has answered it; 0: none has */
     int64_t first_us;
 };
 
 /* What the judge knows of one caller. Its times are INT64_MAX while their condition is false. */
 struct need_case {
-    struct need_hearing hearings[DECISION_JUDGE_TRACKERS];
-    int64_t known_until_us; /* all trackers must respect the caller before; INT64_MAX: until the store loses data */
-    int64_t counts_us;      /* since when it has been known, and has not belonged to a build that may stop */
-    uint32_t builds;     /* a bit for each build that has a silo for it, or would have one without a release's drain */
-    uint32_t silos;      /* how many such silos there are */
-    int64_t thinned_us;  /* when that number last fell */
-    int64_t depends_us;  /* since when it has counted, and `builds` has had the same single bit */
-    int64_t stranded_us; /* since when it has counted, and a release has drained all these silos */
+    struct answered_query answered[DECISION_JUDGE_TRACKERS];
+    int64_t known_until_us;     /* all trackers must respect the caller before; INT64_MAX: until the store loses data */
+    int64_t protected_since_us; /* since when it has been known, and has not belonged to a build that may stop */
+    uint32_t builds; /* a bit for each build that has a silo for it, or would have one without a release's drain */
+    uint32_t silos;  /* how many such silos there are */
+    int64_t silos_fell_us;      /* when that number last fell */
+    int64_t dependent_since_us; /* since when it has counted, and `builds` has had the same single bit */
+    int64_t stranded_since_us;  /* since when it has counted, and a release has drained all these silos */
 };
 
 /* The silos of one service, for each build. */
-struct need_stock {
-    uint32_t open[TEAM_BUILDS];    /* callers can get them */
-    uint32_t drained[TEAM_BUILDS]; /* only a release's drain keeps callers away */
-    uint32_t taken[TEAM_BUILDS];   /* an operator drains them */
+struct build_silo_counts {
+    uint32_t open[TEAM_BUILDS];                /* callers can get them */
+    uint32_t drained_by_release[TEAM_BUILDS];  /* only a release's drain keeps callers away */
+    uint32_t drained_by_operator[TEAM_BUILDS]; /* an operator drains them */
 };
 
 /* What the judge knows of one service. Its times are INT64_MAX while their condition is false. */
 struct need_service {
     int64_t spare_place_us; /* when a pod last became ready while a crash or a drain gave it a place; 0: never */
     int64_t fallback_us;    /* since when the current build has had a silo that callers can get */
-    int64_t useless_us[TEAM_BUILDS];     /* since when the build has run for nobody, while nothing was wrong */
-    bool was_asked[ASK_BUILD_MINORS][2]; /* for each query that anybody has had, by `minor` and `is_strict` */
+    int64_t unneeded_us[TEAM_BUILDS]; /* since when the build has run for nobody, while nothing was wrong */
+    bool was_asked[BUILD_MINORS][2];  /* for each query that anybody has had, by `minor` and `is_strict` */
 };
 
 struct need_judge {
     struct world *world;
-    struct need_case cases[ASKERS];
+    struct need_case cases[VERSION_CALLERS];
     struct position position; /* of the stocks */
-    struct need_stock stocks[SERVICE_JUDGE_TEAMS];
-    struct need_service services[SERVICE_JUDGE_TEAMS];
+    struct build_silo_counts silo_counts[TEAMS];
+    struct need_service services[TEAMS];
     int64_t lost_us;                       /* the last loss of data that the cases include */
     int64_t asked_us[NEED_JUDGE_REQUESTS]; /* when a release sent each of the last requests */
     /* What the run came to. */
@@ -59,19 +59,19 @@ struct need_judge {
 };
 
 /* The caller has another query from now on, or none. */
-void need_judge_new_query(struct need_judge *judge, const struct asker *asker);
+void need_judge_new_query(struct need_judge *judge, const struct version_caller *caller);
 
 /* A tracker has answered the caller's last find. */
-void need_judge_found(struct need_judge *judge, const struct asker *asker, const struct reply *reply);
+void need_judge_found(struct need_judge *judge, const struct version_caller *caller, const struct reply *reply);
 
 /* A release is about to ask for a drain. */
-void need_judge_asked(struct need_judge *judge, const struct ask *ask);
+void need_judge_asked(struct need_judge *judge, const struct call_args *args);
 
 /* The primary is about to make this change. */
 void need_judge_append(struct need_judge *judge, const struct change *change);
 
 /* A release stops the build, or undoes its deployment. It relies on a look that it sent at looked_us. */
-void need_judge_lets_go(struct need_judge *judge, const struct team *team, unsigned build, int64_t looked_us);
+void need_judge_build_ended(struct need_judge *judge, const struct team *team, unsigned build, int64_t polled_us);
 
 /* A deployment is about to delete the last pod of a build, because its other pods are ready. */
 void need_judge_last_pod(struct need_judge *judge, const struct pod *pod);

@@ -4,21 +4,21 @@
 
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 900000, PATIENCE_US = 5000000 };
+enum { CALL_TIMEOUT_US = 900000, RETRY_FOR_US = 5000000 };
 
-static int64_t now(const struct admin *admin)
+static int64_t now(const struct policy_admin *admin)
 {
     return admin->world->timeline.now_us;
 }
 
-static void wait(struct admin *admin, int64_t least_us, int64_t most_us)
+static void schedule_next_call(struct policy_admin *admin, int64_t least_us, int64_t most_us)
 {
     timeline_set(&admin->world->timeline, &admin->next,
                  now(admin) + dice_between(&admin->world->dice, least_us, most_us));
 }
 
 /* Answers of another store_id than the last begin a new reading. */
-static void note(struct admin *admin, const struct position *position)
+static void note_position(struct policy_admin *admin, const struct position *position)
 {
     bool other = strcmp(position->store_id, admin->seen.store_id) != 0;
     if (other || position->revision > admin->seen.revision) {
@@ -27,7 +27,7 @@ static void note(struct admin *admin, const struct position *position)
 }
 
 /* The store forgets a deleted cluster only if nobody writes to it for a while. */
-static void leave_alone(struct world *world)
+static void pause_all_writers(struct world *world)
 {
     int64_t quiet_us = dice_between(&world->dice, 8000000, 18000000);
     world->quiet_until_us = world->timeline.now_us + quiet_us;
@@ -36,93 +36,94 @@ static void leave_alone(struct world *world)
     }
 }
 
-static void on_end(void *data, const struct ask *ask, const struct reply *reply)
+static void on_end(void *data, const struct call_args *args, const struct reply *reply)
 {
-    struct admin *admin = data;
-    unsigned record = ask->key[0] == '\0' ? 0 : 1;
+    struct policy_admin *admin = data;
+    unsigned record = args->key[0] == '\0' ? 0 : 1;
     admin->call = NULL;
-    world_trace(admin->world, "admin %d: %s %s", ask->kind, qvt_status_text(reply->status), reply->reason);
+    world_trace(admin->world, "admin %d: %s %s", args->kind, qvt_status_text(reply->status), reply->reason);
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(admin) < admin->gives_up_us) {
         admin->endpoint = dice_roll(&admin->world->dice, admin->world->tracker_count);
-        wait(admin, 20000, 300000);
+        schedule_next_call(admin, 20000, 300000);
         return;
     }
-    admin->ask.key[0] = '?'; /* done */
-    if (ask->kind == ASK_DELETE_CLUSTER && reply->status == QVT_OK && dice_mille(&admin->world->dice, 700)) {
-        leave_alone(admin->world);
+    admin->args.key[0] = '?'; /* done */
+    if (args->kind == CALL_DELETE_CLUSTER && reply->status == QVT_OK && dice_per_mille(&admin->world->dice, 700)) {
+        pause_all_writers(admin->world);
     }
     if (reply->status == QVT_OK) {
         admin->answered++;
-        note(admin, &reply->position);
+        note_position(admin, &reply->position);
         memcpy(admin->etags[record], reply->etag, sizeof reply->etag);
     } else if (strcmp(reply->reason, "HISTORY_LOST") == 0) {
         admin->seen = (struct position){.revision = 0};
     }
-    wait(admin, 10000, 1500000 * (int64_t)admin->world->slowness);
+    schedule_next_call(admin, 10000, 1500000 * (int64_t)admin->world->time_scale);
 }
 
-static void choose(struct admin *admin)
+static void choose_request(struct policy_admin *admin)
 {
-    static const enum ask_kind kinds[] = {ASK_SET_POLICY, ASK_SET_POLICY, ASK_DELETE_POLICY,
-                                          ASK_GET_POLICY, ASK_GET_POLICY, ASK_GET_SILO};
+    static const enum call_kind kinds[] = {CALL_SET_POLICY, CALL_SET_POLICY, CALL_DELETE_POLICY,
+                                           CALL_GET_POLICY, CALL_GET_POLICY, CALL_GET_SILO};
     struct world *world = admin->world;
-    struct ask *ask = &admin->ask;
-    *ask = (struct ask){.kind = kinds[dice_roll(&world->dice, sizeof kinds / sizeof kinds[0])]};
+    struct call_args *args = &admin->args;
+    *args = (struct call_args){.kind = kinds[dice_roll(&world->dice, sizeof kinds / sizeof kinds[0])]};
     admin->endpoint = dice_roll(&world->dice, world->tracker_count);
-    admin->gives_up_us = now(admin) + PATIENCE_US;
-    if (world->deletes && !world->calm && dice_mille(&world->dice, 60)) {
-        ask->kind = ASK_DELETE_CLUSTER;
+    admin->gives_up_us = now(admin) + RETRY_FOR_US;
+    if (world->deletes && !world->faults_are_over && dice_per_mille(&world->dice, 60)) {
+        args->kind = CALL_DELETE_CLUSTER;
         return;
     }
-    if (ask->kind == ASK_GET_SILO) {
-        world_pick_silo(world, ask->key);
-    } else if (dice_mille(&world->dice, 500)) {
-        ask->key[0] = 'A';
+    if (args->kind == CALL_GET_SILO) {
+        world_pick_silo(world, args->key);
+    } else if (dice_per_mille(&world->dice, 500)) {
+        args->key[0] = 'A';
     }
-    if (ask_is_write(ask)) {
-        const char *etag = admin->etags[ask->key[0] == '\0' ? 0 : 1];
-        world_request_id(world, ask->request_id);
-        ask->port = (uint32_t)(world->requests % 4);
-        if (dice_mille(&world->dice, 600) && etag[0] != '\0') {
-            memcpy(ask->if_match, etag, sizeof ask->if_match);
-            judge_condition(&world->judge, ask);
+    if (call_is_write(args)) {
+        const char *etag = admin->etags[args->key[0] == '\0' ? 0 : 1];
+        world_request_id(world, args->request_id);
+        args->port = (uint32_t)(world->requests % 4);
+        if (dice_per_mille(&world->dice, 600) && etag[0] != '\0') {
+            memcpy(args->if_match, etag, sizeof args->if_match);
+            log_judge_conditional_write(&world->log_judge, args);
         }
-    } else if (dice_mille(&world->dice, 700)) {
-        ask->min_position = admin->seen;
+    } else if (dice_per_mille(&world->dice, 700)) {
+        args->min_position = admin->seen;
     } else {
-        ask->linearizable = dice_mille(&world->dice, 500);
+        args->linearizable = dice_per_mille(&world->dice, 500);
     }
 }
 
 static void run_next(struct event *event)
 {
-    struct admin *admin = (struct admin *)(void *)((char *)event - offsetof(struct admin, next));
-    if (admin->ask.key[0] == '?') {
-        if (admin->world->ending) {
+    struct policy_admin *admin = (struct policy_admin *)(void *)((char *)event - offsetof(struct policy_admin, next));
+    if (admin->args.key[0] == '?') {
+        if (admin->world->is_ending) {
             return;
         }
         if (now(admin) < admin->world->quiet_until_us) {
             timeline_set(&admin->world->timeline, &admin->next, admin->world->quiet_until_us);
             return;
         }
-        choose(admin);
+        choose_request(admin);
     }
-    admin->call = call_new(admin->world, &admin->world->trackers[admin->endpoint], &admin->ask, CALL_US, on_end, admin);
+    admin->call =
+        call_new(admin->world, &admin->world->trackers[admin->endpoint], &admin->args, CALL_TIMEOUT_US, on_end, admin);
 }
 
-void admin_init(struct admin *admin, struct world *world)
+void policy_admin_init(struct policy_admin *admin, struct world *world)
 {
-    *admin = (struct admin){.world = world};
-    admin->ask.key[0] = '?';
+    *admin = (struct policy_admin){.world = world};
+    admin->args.key[0] = '?';
     admin->next = (struct event){.index = EVENT_NONE, .run = run_next};
-    wait(admin, 500000, 4000000);
+    schedule_next_call(admin, 500000, 4000000);
 }
 
-static void on_probed(void *data, const struct ask *ask, const struct reply *reply)
+static void on_probed(void *data, const struct call_args *args, const struct reply *reply)
 {
-    struct admin *admin = data;
-    (void)ask;
+    struct policy_admin *admin = data;
+    (void)args;
     admin->call = NULL;
     if (reply->status != QVT_OK) {
         world_broken(admin->world, "a write through r%u is answered %s %s when nothing is wrong", admin->endpoint,
@@ -130,12 +131,13 @@ static void on_probed(void *data, const struct ask *ask, const struct reply *rep
     }
 }
 
-void admin_probe(struct admin *admin, unsigned tracker)
+void policy_admin_check_write(struct policy_admin *admin, unsigned tracker)
 {
     call_cancel(admin->call);
     timeline_remove(&admin->world->timeline, &admin->next);
     admin->endpoint = tracker;
-    admin->ask = (struct ask){.kind = ASK_SET_POLICY, .key = "A", .port = 5000 + tracker};
-    world_request_id(admin->world, admin->ask.request_id);
-    admin->call = call_new(admin->world, &admin->world->trackers[tracker], &admin->ask, PATIENCE_US, on_probed, admin);
+    admin->args = (struct call_args){.kind = CALL_SET_POLICY, .key = "A", .port = 5000 + tracker};
+    world_request_id(admin->world, admin->args.request_id);
+    admin->call =
+        call_new(admin->world, &admin->world->trackers[tracker], &admin->args, RETRY_FOR_US, on_probed, admin);
 }

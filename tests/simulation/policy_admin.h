@@ -4,10 +4,10 @@
 
 #include "tests/simulation/call.h"
 
-struct admin {
+struct policy_admin {
     struct world *world;
     unsigned endpoint;
-    struct ask ask;
+    struct call_args args;
     struct call *call;
     struct position seen; /* the newest position he was told */
     char etags[2][POSITION_TEXT_MAX];
@@ -16,9 +16,9 @@ struct admin {
     struct event next;
 };
 
-void admin_init(struct admin *admin, struct world *world);
+void policy_admin_init(struct policy_admin *admin, struct world *world);
 
 /* The next write goes to this replica: for the end, when each must commit. */
-void admin_probe(struct admin *admin, unsigned tracker);
+void policy_admin_check_write(struct policy_admin *admin, unsigned tracker);
 
 #endif

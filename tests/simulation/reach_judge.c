@@ -34,7 +34,7 @@ void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsign
 /* ---- completion ---- */
 
 /* Whether the sender avoids two silos of the current build, or its only one. */
-static bool seems_cut_off(const struct sender *sender, const struct team *team)
+static bool seems_cut_off(const struct retrying_caller *caller, const struct team *team)
 {
     const service_message *service = team_service(team);
     if (service == NULL) {
@@ -45,36 +45,36 @@ static bool seems_cut_off(const struct sender *sender, const struct team *team)
     const unsigned current = team_current(service);
     uint32_t avoided = 0;
     for (const struct roster_silo *silo = roster->members; silo < roster->members + roster->count; silo++) {
-        avoided += silo->build == current && silence_list_has(&sender->silences, silo->incarnation);
+        avoided += silo->build == current && silence_list_has(&caller->silences, silo->incarnation);
     }
     return avoided >= 2 || (avoided == 1 && roster->silos[current] == 1);
 }
 
-static bool has_working_watch(const struct follower *follower)
+static bool has_working_watch(const struct watch_client *watch)
 {
-    return follower->watcher != NULL && tracker_listens(follower->tracker) && !follower->tracker->link.cut;
+    return watch->watcher != NULL && tracker_is_responsive(watch->tracker) && !watch->tracker->link.cut;
 }
 
 /* A sender that was cut off tries the target again only when its silences are over. */
-static void update_witnesses(struct reach_judge *judge, const struct team *team)
+static void update_complaint_times(struct reach_judge *judge, const struct team *team)
 {
-    const struct senders *senders = &judge->world->senders;
-    for (unsigned i = 0; i < senders->count; i++) {
-        int64_t *from_us = &case_of(judge, team)->witness_from_us[i];
-        if (seems_cut_off(&senders->list[i], team)) {
+    const struct retrying_callers *retrying_callers = &judge->world->retrying_callers;
+    for (unsigned i = 0; i < retrying_callers->count; i++) {
+        int64_t *from_us = &case_of(judge, team)->can_complain_from_us[i];
+        if (seems_cut_off(&retrying_callers->list[i], team)) {
             *from_us = now(judge) + SILENCE_LONGEST_US;
-        } else if (!has_working_watch(senders->list[i].silences.follower)) {
+        } else if (!has_working_watch(retrying_callers->list[i].silences.watch)) {
             *from_us = later_of(*from_us, now(judge) + COMPLAIN_US);
         }
     }
 }
 
 /* Whether some sender has had the time and the means to complain. */
-static bool has_witness(struct reach_judge *judge, const struct team *team)
+static bool could_any_caller_complain(struct reach_judge *judge, const struct team *team)
 {
-    const struct senders *senders = &judge->world->senders;
-    for (unsigned i = 0; senders->note_silences && i < senders->count; i++) {
-        if (case_of(judge, team)->witness_from_us[i] <= now(judge)) {
+    const struct retrying_callers *retrying_callers = &judge->world->retrying_callers;
+    for (unsigned i = 0; retrying_callers->note_silences && i < retrying_callers->count; i++) {
+        if (case_of(judge, team)->can_complain_from_us[i] <= now(judge)) {
             return true;
         }
     }
@@ -85,12 +85,12 @@ static bool has_witness(struct reach_judge *judge, const struct team *team)
  * only a complaint can show that it is unreachable. */
 void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
 {
-    const unsigned build = ask_build_number(rollout->target_build->build_id);
+    const unsigned build = build_number_of(rollout->target_build->build_id);
     if (!team->is_unreachable[build] || rollout->skipped) {
         return;
     }
 
-    if (case_of(judge, team)->has_answered[build] && !has_witness(judge, team)) {
+    if (case_of(judge, team)->has_answered[build] && !could_any_caller_complain(judge, team)) {
         judge->excused++;
     } else {
         BROKEN(judge, "the unreachable build %c of %s completes", 'a' + build, team->service);
@@ -103,13 +103,13 @@ void reach_judge_completion(struct reach_judge *judge, const struct team *team, 
 static bool must_stop_target(const struct reach_judge *judge, const struct team *team)
 {
     const rollout_message *rollout = team_rollout(team);
-    if (!judge->world->calm || !judge->world->senders.note_silences || rollout == NULL ||
+    if (!judge->world->faults_are_over || !judge->world->retrying_callers.note_silences || rollout == NULL ||
         (int)rollout->state != ROLLOUT_STATE_RUNNING) {
         return false;
     }
 
-    const unsigned target = ask_build_number(rollout->target_build->build_id);
-    const unsigned current = ask_build_number(rollout->from_build->build_id);
+    const unsigned target = build_number_of(rollout->target_build->build_id);
+    const unsigned current = build_number_of(rollout->from_build->build_id);
     return team->is_unreachable[target] && deployment_running(&team->deployment, target) > 0 &&
            deployment_running(&team->deployment, current) > 0;
 }
@@ -123,7 +123,7 @@ void reach_judge_turn(struct reach_judge *judge, const struct team *team)
         known->was_unreachable[build] |= team->is_unreachable[build];
     }
 
-    update_witnesses(judge, team);
+    update_complaint_times(judge, team);
 
     if (!must_stop_target(judge, team)) {
         known->excused_us = now(judge);

@@ -13,13 +13,13 @@
 struct reach_case {
     bool has_answered[TEAM_BUILDS];
     bool was_unreachable[TEAM_BUILDS];
-    int64_t witness_from_us[SENDERS]; /* from then on, trackers must have heard the sender's complaints */
-    int64_t excused_us;               /* when the trackers last had no build that they must stop */
+    int64_t can_complain_from_us[RETRYING_CALLERS]; /* from then on, trackers must have heard the sender's complaints */
+    int64_t excused_us;                             /* when the trackers last had no build that they must stop */
 };
 
 struct reach_judge {
     struct world *world;
-    struct reach_case cases[SERVICE_JUDGE_TEAMS];
+    struct reach_case cases[TEAMS];
     /* What the run came to. */
     uint64_t unreachable;
     uint64_t stopped;

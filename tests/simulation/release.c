@@ -16,11 +16,11 @@ static int64_t now(const struct release *release)
 /* MINORS stands for any version. */
 const rollout_message *release_rollout_to(const struct release *release, unsigned minor)
 {
-    const struct truth *truth = &release->world->server.primary;
+    const struct store_node *node = &release->world->store.primary;
     const rollout_message *last = NULL;
-    for (size_t i = 0; i < truth->record_count; i++) {
+    for (size_t i = 0; i < node->record_count; i++) {
         const rollout_message *rollout =
-            image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT ? image_message(truth->records[i]) : NULL;
+            image_kind(node->records[i]) == RECORD_KIND_ROLLOUT ? image_message(node->records[i]) : NULL;
         bool fits = rollout != NULL && (minor == MINORS || release_minor(rollout->target_version) == minor);
         last = fits && (last == NULL || rollout->number > last->number) ? rollout : last;
     }
@@ -35,19 +35,19 @@ const rollout_message *release_rollout(const struct release *release)
 const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release)
 {
     const struct image *image =
-        server_record(&release->world->server, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
+        store_model_record(&release->world->store, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
     return image == NULL ? NULL : image_message(image);
 }
 
 bool release_has_policy(const struct release *release)
 {
-    return server_record(&release->world->server, RECORD_KIND_POLICY, qvt_slice_text("")) != NULL;
+    return store_model_record(&release->world->store, RECORD_KIND_POLICY, qvt_slice_text("")) != NULL;
 }
 
 bool release_starts_rollout(const struct release *release, const struct change *change, const struct image *put)
 {
     return image_kind(put) == RECORD_KIND_ROLLOUT && !change_restores(change) &&
-           server_record(&release->world->server, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
+           store_model_record(&release->world->store, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
 }
 
 /* The share that the type's state gives to the version, if the version has a pod. */
@@ -58,7 +58,7 @@ static double given_share(const struct release *release, unsigned minor)
     if (state == NULL || deployment_running(&release->deployment, minor) == 0) {
         return 0;
     }
-    ask_version(version, minor);
+    format_version(version, minor);
     const double target = state->basis_points / 10000.0;
     return strcmp(state->current_version, version) == 0  ? 1 - target
            : strcmp(state->target_version, version) == 0 ? target
@@ -86,7 +86,7 @@ bool release_can_start(const struct release *release, unsigned minor)
 
 /* ---- calls ---- */
 
-static void serve(struct release *release, struct pod *pod, enum flaw flaw, double share)
+static void serve_calls(struct release *release, struct pod *pod, enum flaw flaw, double share)
 {
     if (flaw == FLAW_HANGS || flaw == FLAW_MUTE) {
         const uint64_t calls = pod_take_calls(pod, share);
@@ -116,8 +116,8 @@ static void run_version(struct release *release, unsigned minor)
         if (!pod_runs(pod) || pod->silo.minor != minor) {
             continue;
         }
-        if (pod->silo.incarnation != 0 && pod->silo.stopped_us <= now(release)) {
-            serve(release, pod, flaw, share / running);
+        if (pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(release)) {
+            serve_calls(release, pod, flaw, share / running);
         }
         if (flaw == FLAW_CRASHES) {
             crash_soon(release, pod);
@@ -125,25 +125,25 @@ static void run_version(struct release *release, unsigned minor)
     }
 }
 
-static void on_found(void *data, const struct ask *ask, const struct reply *reply)
+static void on_found(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct release *release = data;
     if (reply->status == QVT_OK) {
-        build_judge_found(&release->world->builds, ask, reply);
+        auto_rollout_judge_found(&release->world->auto_rollouts, args, reply);
     }
 }
 
 static void find_actor(struct release *release)
 {
     struct world *world = release->world;
-    struct ask ask = {.kind = ASK_FIND, .key = RELEASE_TYPE};
-    (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&world->dice, ACTORS));
-    call_new(world, world_any_tracker(world), &ask, TURN_US, on_found, release);
+    struct call_args args = {.kind = CALL_FIND, .key = RELEASE_TYPE};
+    (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&world->dice, ACTORS));
+    call_new(world, world_any_tracker(world), &args, TURN_US, on_found, release);
 }
 
 /* ---- turns ---- */
 
-static void show_flaw(struct release *release)
+static void schedule_flaw(struct release *release)
 {
     const rollout_message *rollout = release_rollout_to(release, NEW_MINOR);
     if (release->flawed_us == INT64_MAX && rollout != NULL && rollout->step >= release->flawed_step) {
@@ -155,7 +155,7 @@ static void show_flaw(struct release *release)
 static void run_turn(struct event *event)
 {
     struct release *release = (struct release *)(void *)((char *)event - offsetof(struct release, turn));
-    show_flaw(release);
+    schedule_flaw(release);
     for (unsigned minor = 0; minor < MINORS; minor++) {
         run_version(release, minor);
     }
@@ -163,37 +163,37 @@ static void run_turn(struct event *event)
         find_actor(release);
     }
     deployment_turn(&release->deployment);
-    releaser_turn(&release->releaser);
+    release_operator_turn(&release->releaser);
     release_judge_turn(&release->world->releases);
     decision_judge_turn(&release->world->decisions);
-    build_judge_turn(&release->world->builds);
+    auto_rollout_judge_turn(&release->world->auto_rollouts);
     timeline_set(&release->world->timeline, event, now(release) + TURN_US);
 }
 
 void release_init(struct release *release, struct world *world, bool is_automatic)
 {
-    static const uint32_t SHARES[][UPGRADE_ASK_STEPS] = {
+    static const uint32_t SHARES[][UPGRADE_REQUEST_STEPS] = {
         {100, 500, 2500, 10000}, {500, 2500, 6000, 10000}, {1000, 5000, 9000, 10000}};
     static const char *const NAMES[FLAWS] = {
         "is good", "fails", "is slow", "hangs", "crashes", "hangs without a word", "does not start"};
     struct dice *dice = &world->dice;
     *release =
         (struct release){.world = world, .is_automatic = is_automatic, .turn = {.index = EVENT_NONE, .run = run_turn}};
-    release->flaw = dice_mille(dice, 400) ? FLAW_NONE : (enum flaw)(1 + dice_roll(dice, FLAWS - 1));
+    release->flaw = dice_per_mille(dice, 400) ? FLAW_NONE : (enum flaw)(1 + dice_roll(dice, FLAWS - 1));
     if (release->flaw != FLAW_NONE && release->flaw <= FLAW_CRASHES) {
-        release->flawed_step = dice_roll(dice, UPGRADE_ASK_STEPS);
+        release->flawed_step = dice_roll(dice, UPGRADE_REQUEST_STEPS);
     }
     release->flawed_us = release->flawed_step == 0 ? 0 : INT64_MAX;
     release->shares = SHARES[dice_roll(dice, sizeof SHARES / sizeof SHARES[0])];
     release->step_ms = 16000 + dice_roll(dice, 8000);
-    release->failure_rate = dice_mille(dice, 500) ? 0.005 : 0;
-    release->rolls_back = dice_mille(dice, 500);
-    const bool harms_pods = dice_mille(dice, 400);
+    release->failure_rate = dice_per_mille(dice, 500) ? 0.005 : 0;
+    release->rolls_back = dice_per_mille(dice, 500);
+    const bool harms_pods = dice_per_mille(dice, 400);
     world_trace(world, "the new version %s from step %u on; steps take %u ms, and the first has %u basis points",
                 NAMES[release->flaw], release->flawed_step, release->step_ms, release->shares[0]);
     deployment_init(&release->deployment, world, REPLICAS_MAX);
     release->deployment.is_harmed = harms_pods;
-    releaser_init(&release->releaser, world);
+    release_operator_init(&release->releaser, world);
     timeline_set(&world->timeline, &release->turn, world->timeline.now_us);
 }
 

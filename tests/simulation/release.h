@@ -23,7 +23,7 @@ enum flaw {
 struct release {
     struct world *world;
     struct deployment deployment;
-    struct releaser releaser;
+    struct release_operator releaser;
     enum flaw flaw;
     uint32_t flawed_step;   /* the flaw shows from the first quarter of this step on */
     int64_t flawed_us;      /* since when it shows; INT64_MAX: not yet */

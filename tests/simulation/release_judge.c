@@ -22,7 +22,7 @@ void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod,
 
 static void note_lost_rollout(struct release_judge *judge)
 {
-    if (judge->world->server.lost_us != 0 && release_rollout(&judge->world->release) == NULL) {
+    if (judge->world->store.lost_us != 0 && release_rollout(&judge->world->release) == NULL) {
         judge->rollout_lost_us = judge->world->timeline.now_us;
     }
 }
@@ -35,9 +35,9 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
     bool has_passed = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_COMPLETED ||
                       (step != NULL && step->step == rollout->step && step->passed);
     /* Without old pods and without a baseline, a mute version looks like a type that nobody calls. */
-    judge->is_blind |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
-                       deployment_running(&release->deployment, OLD_MINOR) == 0;
-    if (release_is_flawed(release, rollout) && !judge->is_blind && !release->has_ended &&
+    judge->is_flaw_undetectable |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
+                                   deployment_running(&release->deployment, OLD_MINOR) == 0;
+    if (release_is_flawed(release, rollout) && !judge->is_flaw_undetectable && !release->has_ended &&
         rollout->step + has_passed > release->flawed_step) {
         BROKEN(judge, "step %u ends although the new version is bad", release->flawed_step);
     }
@@ -65,7 +65,7 @@ static void note_expiry(struct release_judge *judge, const struct mirror_silo *e
     const struct deployment *deployment = &judge->world->release.deployment;
     const int64_t leased_us = judge->world->timeline.now_us - (int64_t)deployment->ttl_ms * 1000;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (pod_runs(pod) && pod->silo.incarnation == expired->incarnation && pod->silo.stopped_us < leased_us) {
+        if (pod_runs(pod) && pod->silo.incarnation == expired->incarnation && pod->silo.stopped_until_us < leased_us) {
             release_judge_pod_harmed(judge, pod);
         }
     }
@@ -93,10 +93,10 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
     }
 }
 
-static bool has_suspects(const struct truth *truth)
+static bool has_suspects(const struct store_node *node)
 {
-    for (size_t i = 0; i < truth->record_count; i++) {
-        const struct mirror_silo *silo = image_silo(truth->records[i]);
+    for (size_t i = 0; i < node->record_count; i++) {
+        const struct mirror_silo *silo = image_silo(node->records[i]);
         if (silo_lives(silo) && silo->suspect) {
             return true;
         }
@@ -118,17 +118,17 @@ static void check_load(struct release_judge *judge, unsigned minor)
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
     const int64_t now_us = judge->world->timeline.now_us;
     /* Suspect silos get no actors, and they need a lease time to recover. */
-    const bool may_have_suspects = now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000 ||
-                                   has_suspects(&judge->world->server.primary);
+    const bool may_have_suspects =
+        now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000 || has_suspects(&judge->world->store.primary);
     const int64_t balanced_us = judge->balanced_us[minor];
     judge->excused_us = may_have_suspects ? now_us : judge->excused_us;
-    const bool has_lost_share = judge->world->server.lost_us >= balanced_us && share > judge->balanced_share[minor];
+    const bool has_lost_share = judge->world->store.lost_us >= balanced_us && share > judge->balanced_share[minor];
     const bool needs_tracker =
         deployment->scaled_us >= balanced_us || has_lost_share || judge->excused_us >= balanced_us;
     if (share * all <= 2.001 * (own + rounded_off) || may_have_suspects) {
         judge->balanced_us[minor] = now_us;
         judge->balanced_share[minor] = share;
-    } else if (needs_tracker ? decision_judge_may_have_followed(&judge->world->decisions, balanced_us)
+    } else if (needs_tracker ? decision_judge_shares_are_due(&judge->world->decisions, balanced_us)
                              : now_us - balanced_us > FOLLOW_US) {
         BROKEN(judge, "%u of %u pods have 1.%u.0, and carry %.0f %% of the actors", own, running, minor, 100 * share);
     }
@@ -161,7 +161,7 @@ void release_judge_end(struct release_judge *judge)
 {
     const struct release *release = &judge->world->release;
     const rollout_message *rollout = release_rollout(release);
-    if (!releaser_is_done(&release->releaser) && !release->is_unguarded) {
+    if (!release_operator_is_done(&release->releaser) && !release->is_unguarded) {
         BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods of %u",
                rollout == NULL ? 0 : rollout->step, rollout == NULL ? 0 : (int)rollout->state,
                deployment_running(&release->deployment, OLD_MINOR), deployment_running(&release->deployment, NEW_MINOR),

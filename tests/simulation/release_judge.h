@@ -8,15 +8,15 @@
 
 struct release_judge {
     struct world *world;
-    unsigned harmed;          /* how often a pod of the new version may have ended without leaving in order */
-    uint32_t highest_share;   /* of the new version; a store that loses writes may have a lower one for a while */
-    int64_t balanced_us[2];   /* by MINOR: when its pods last kept the limit of their load */
-    double balanced_share[2]; /* its share at that time */
-    int64_t suspected_us;     /* when a tracker last changed which silos are suspect */
-    int64_t excused_us;       /* when suspect silos last excused the load */
-    int64_t rollout_lost_us;  /* when the store last had no rollout after a loss of data */
-    bool was_ready_early;     /* a new pod became ready at such a time */
-    bool is_blind;            /* no tracker can know that the new version should have calls */
+    unsigned harmed;           /* how often a pod of the new version may have ended without leaving in order */
+    uint32_t highest_share;    /* of the new version; a store that loses writes may have a lower one for a while */
+    int64_t balanced_us[2];    /* by MINOR: when its pods last kept the limit of their load */
+    double balanced_share[2];  /* its share at that time */
+    int64_t suspected_us;      /* when a tracker last changed which silos are suspect */
+    int64_t excused_us;        /* when suspect silos last excused the load */
+    int64_t rollout_lost_us;   /* when the store last had no rollout after a loss of data */
+    bool was_ready_early;      /* a new pod became ready at such a time */
+    bool is_flaw_undetectable; /* no tracker can know that the new version should have calls */
     bool has_completed;
     bool was_rolled_back; /* the old version then gets all actors at once, however few pods it has */
 };

@@ -8,100 +8,101 @@
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
-enum { CALL_US = 900000, POLICY_BACK_US = 10000000, USUAL_MIN_READY = 2 };
+enum { CALL_TIMEOUT_US = 900000, POLICY_BACK_US = 10000000, USUAL_MIN_READY = 2 };
 
-static int64_t now(const struct releaser *releaser)
+static int64_t now(const struct release_operator *releaser)
 {
     return releaser->world->timeline.now_us;
 }
 
-static void on_end(void *data, const struct ask *ask, const struct reply *reply)
+static void on_end(void *data, const struct call_args *args, const struct reply *reply)
 {
-    struct releaser *releaser = data;
+    struct release_operator *releaser = data;
     releaser->call = NULL;
-    world_trace(releaser->world, "releaser %d of %s, action %d: %s %s", ask->kind, ask->key, ask->action,
+    world_trace(releaser->world, "releaser %d of %s, action %d: %s %s", args->kind, args->key, args->action,
                 qvt_status_text(reply->status), reply->reason);
 }
 
-static void send(struct releaser *releaser, struct ask ask, const char *key)
+static void send_request(struct release_operator *releaser, struct call_args args, const char *key)
 {
     struct world *world = releaser->world;
-    (void)snprintf(ask.key, sizeof ask.key, "%s", key);
-    world_request_id(world, ask.request_id);
-    upgrade_judge_asked(&world->upgrades, &ask);
-    releaser->call = call_new(world, world_any_tracker(world), &ask, CALL_US, on_end, releaser);
+    (void)snprintf(args.key, sizeof args.key, "%s", key);
+    world_request_id(world, args.request_id);
+    upgrade_judge_asked(&world->upgrades, &args);
+    releaser->call = call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_end, releaser);
 }
 
-static struct ask ask_steps(const struct release *release, enum ask_kind kind)
+static struct call_args args_with_steps(const struct release *release, enum call_kind kind)
 {
-    return (struct ask){.kind = kind,
-                        .port = USUAL_MIN_READY,
-                        .minor = NEW_MINOR,
-                        .step_ms = release->step_ms,
-                        .shares = release->shares,
-                        .rolls_back = release->rolls_back};
+    return (struct call_args){.kind = kind,
+                              .port = USUAL_MIN_READY,
+                              .minor = NEW_MINOR,
+                              .step_ms = release->step_ms,
+                              .shares = release->shares,
+                              .rolls_back = release->rolls_back};
 }
 
 /* Without the etag, a resume that arrives late could accept a finding. */
-static void control(struct releaser *releaser, const rollout_message *rollout, int action)
+static void control_rollout(struct release_operator *releaser, const rollout_message *rollout, int action)
 {
-    struct ask ask = {.kind = ASK_CONTROL_ROLLOUT, .action = action};
-    (void)snprintf(ask.if_match, sizeof ask.if_match, "%s", action == ACTION(RESUME) ? rollout->etag : "");
-    send(releaser, ask, RELEASE_TYPE);
+    struct call_args args = {.kind = CALL_CONTROL_ROLLOUT, .action = action};
+    (void)snprintf(args.if_match, sizeof args.if_match, "%s", action == ACTION(RESUME) ? rollout->etag : "");
+    send_request(releaser, args, RELEASE_TYPE);
 }
 
-static void end_stop(struct releaser *releaser, const rollout_message *rollout)
+static void resume_or_roll_back(struct release_operator *releaser, const rollout_message *rollout)
 {
     bool is_bad = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN &&
                   release_is_flawed(&releaser->world->release, rollout);
     if (releaser->goes_on_us == INT64_MAX) {
         releaser->goes_on_us = now(releaser) + dice_between(&releaser->world->dice, 1000000, 40000000);
     } else if (releaser->goes_on_us <= now(releaser)) {
-        control(releaser, rollout, is_bad ? ACTION(ROLL_BACK) : ACTION(RESUME));
+        control_rollout(releaser, rollout, is_bad ? ACTION(ROLL_BACK) : ACTION(RESUME));
     }
 }
 
-static void act_on_pod(struct releaser *releaser)
+static void cordon_or_drain_pod(struct release_operator *releaser)
 {
     struct world *world = releaser->world;
     const struct silo *silo = deployment_pick_victim(&world->release.deployment);
-    const struct ask cordon = {.kind = ASK_UPDATE, .scheduling = SCHEDULING_CORDONED};
-    const struct ask drain = {.kind = ASK_DRAIN, .step_ms = 30000};
+    const struct call_args cordon = {.kind = CALL_UPDATE, .scheduling = SCHEDULING_CORDONED};
+    const struct call_args drain = {.kind = CALL_DRAIN, .step_ms = 30000};
     if (silo != NULL) {
-        send(releaser, dice_mille(&world->dice, 500) ? cordon : drain, silo->id);
+        send_request(releaser, dice_per_mille(&world->dice, 500) ? cordon : drain, silo->id);
     }
 }
 
-static void uncordon_one(struct releaser *releaser)
+static void uncordon_one(struct release_operator *releaser)
 {
     const struct deployment *deployment = &releaser->world->release.deployment;
     struct mirror_silo silo;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         struct image *image =
-            pod_runs(pod) ? server_record(&releaser->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))
+            pod_runs(pod) ? store_model_record(&releaser->world->store, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))
                           : NULL;
         if (image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.scheduling == SCHEDULING_CORDONED) {
-            send(releaser, (struct ask){.kind = ASK_UPDATE, .scheduling = SCHEDULING_SCHEDULABLE}, pod->silo.id);
+            send_request(releaser, (struct call_args){.kind = CALL_UPDATE, .scheduling = SCHEDULING_SCHEDULABLE},
+                         pod->silo.id);
             return;
         }
     }
 }
 
-static void act_freely(struct releaser *releaser, const rollout_message *rollout)
+static void act_at_random(struct release_operator *releaser, const rollout_message *rollout)
 {
     struct world *world = releaser->world;
     uint32_t roll = dice_roll(&world->dice, 400);
     bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
-    if (world->calm || roll < 10) {
+    if (world->faults_are_over || roll < 10) {
         uncordon_one(releaser);
     } else if (roll < 50) {
-        act_on_pod(releaser);
+        cordon_or_drain_pod(releaser);
     } else if (roll < 56 && is_open) {
-        control(releaser, rollout, roll == 50 ? ACTION(ROLL_BACK) : ACTION(PAUSE));
+        control_rollout(releaser, rollout, roll == 50 ? ACTION(ROLL_BACK) : ACTION(PAUSE));
     }
 }
 
-static bool standby_has_type(const struct truth *standby)
+static bool standby_has_type(const struct store_node *standby)
 {
     for (size_t i = 0; i < standby->record_count; i++) {
         if (image_kind(standby->records[i]) == RECORD_KIND_ACTOR_TYPE) {
@@ -114,7 +115,7 @@ static bool standby_has_type(const struct truth *standby)
 /* Changes the image when that is due. The standby must first have the current version that the policy gives to the type,
  * because nobody puts back a policy that a fail-over has lost. A version that never starts gets no rollout, so a fix
  * always follows it. */
-static void release_by_image(struct releaser *releaser)
+static void release_by_image(struct release_operator *releaser)
 {
     struct world *world = releaser->world;
     struct release *release = &world->release;
@@ -126,28 +127,28 @@ static void release_by_image(struct releaser *releaser)
         releaser->policy_us = release_has_policy(release) ? now(releaser) : releaser->policy_us;
         release->is_unguarded |= now(releaser) - releaser->policy_us > POLICY_BACK_US;
     } else if (!release_has_policy(release)) {
-        send(releaser, ask_steps(release, ASK_SET_POLICY), "");
-    } else if (deployment_is_done(&release->deployment) && standby_has_type(&world->server.standby)) {
+        send_request(releaser, args_with_steps(release, CALL_SET_POLICY), "");
+    } else if (deployment_is_done(&release->deployment) && standby_has_type(&world->store.standby)) {
         releaser->minor = NEW_MINOR;
         releaser->policy_us = now(releaser);
-        if (release->flaw == FLAW_NO_START || dice_mille(&world->dice, 700)) {
+        if (release->flaw == FLAW_NO_START || dice_per_mille(&world->dice, 700)) {
             releaser->fixes_us = now(releaser) + dice_between(&world->dice, 3000000, 70000000);
         }
     }
 }
 
-static void release_by_start(struct releaser *releaser)
+static void release_by_start(struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
     if (release_rollout(release) != NULL) {
         releaser->minor = NEW_MINOR;
     } else if (releaser->minor == OLD_MINOR && deployment_is_done(&release->deployment)) {
-        send(releaser, ask_steps(release, ASK_START_ROLLOUT), RELEASE_TYPE);
+        send_request(releaser, args_with_steps(release, CALL_START_ROLLOUT), RELEASE_TYPE);
     }
 }
 
 /* After a rollback, the deployment goes back to the version before. */
-static void set_image(struct releaser *releaser)
+static void set_image(struct release_operator *releaser)
 {
     struct release *release = &releaser->world->release;
     const rollout_message *rollout = release_rollout_to(release, releaser->minor);
@@ -158,14 +159,14 @@ static void set_image(struct releaser *releaser)
     }
 }
 
-void releaser_turn(struct releaser *releaser)
+void release_operator_turn(struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
     const rollout_message *rollout = release_rollout(release);
-    if (releaser->call != NULL || now(releaser) < releaser->acts_us) {
+    if (releaser->call != NULL || now(releaser) < releaser->next_action_us) {
         return;
     }
-    releaser->acts_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
+    releaser->next_action_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
     (release->is_automatic ? release_by_image : release_by_start)(releaser);
     set_image(releaser);
     if (rollout == NULL || releaser->call != NULL) {
@@ -173,16 +174,16 @@ void releaser_turn(struct releaser *releaser)
     }
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (releaser->gives_up && rollout_is_open(state) && release_is_flawed(release, rollout)) {
-        control(releaser, rollout, ACTION(ROLL_BACK));
+        control_rollout(releaser, rollout, ACTION(ROLL_BACK));
     } else if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
-        end_stop(releaser, rollout);
+        resume_or_roll_back(releaser, rollout);
     } else {
         releaser->goes_on_us = INT64_MAX;
-        act_freely(releaser, rollout);
+        act_at_random(releaser, rollout);
     }
 }
 
-bool releaser_is_done(const struct releaser *releaser)
+bool release_operator_is_done(const struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
     const rollout_message *rollout = release_rollout_to(release, releaser->minor);
@@ -192,8 +193,9 @@ bool releaser_is_done(const struct releaser *releaser)
            deployment_is_done(&release->deployment) && releaser->fixes_us == INT64_MAX;
 }
 
-void releaser_init(struct releaser *releaser, struct world *world)
+void release_operator_init(struct release_operator *releaser, struct world *world)
 {
-    *releaser = (struct releaser){.world = world, .goes_on_us = INT64_MAX, .fixes_us = INT64_MAX, .minor = OLD_MINOR};
-    releaser->acts_us = now(releaser) + dice_between(&world->dice, 5000000, 20000000);
+    *releaser =
+        (struct release_operator){.world = world, .goes_on_us = INT64_MAX, .fixes_us = INT64_MAX, .minor = OLD_MINOR};
+    releaser->next_action_us = now(releaser) + dice_between(&world->dice, 5000000, 20000000);
 }

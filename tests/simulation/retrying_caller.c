@@ -12,9 +12,9 @@ enum { BUSY_CALLS = 300 };
  * calls at regular times. */
 #define RANK_STRIDE (ROLLOUT_SLOTS * 618u / 1000u | 1u)
 
-static int64_t now(const struct senders *senders)
+static int64_t now(const struct retrying_callers *callers)
 {
-    return senders->world->timeline.now_us;
+    return callers->world->timeline.now_us;
 }
 
 /* ---- picks ---- */
@@ -30,7 +30,7 @@ static struct pick_builds find_builds(const service_message *service, uint32_t r
     struct pick_builds builds = {0, 0};
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const build_message *build = service->builds[i];
-        const uint32_t bit = 1u << ask_build_number(build->build_id);
+        const uint32_t bit = 1u << build_number_of(build->build_id);
         if (rank - build->first_rank < build->slots) {
             builds.holders |= bit;
         }
@@ -42,10 +42,10 @@ static struct pick_builds find_builds(const service_message *service, uint32_t r
 }
 
 /* The first silo of the slot's route that is not silent, or else its first silo. NULL: the builds have no silo. */
-static const struct roster_silo *pick_among(const struct sender *sender, const struct roster *roster, uint32_t builds,
-                                            uint32_t rank)
+static const struct roster_silo *pick_among(const struct retrying_caller *caller, const struct roster *roster,
+                                            uint32_t builds, uint32_t rank)
 {
-    const struct roster_silo *silos[SERVER_RECORDS];
+    const struct roster_silo *silos[STORE_MODEL_RECORDS];
     uint32_t count = 0;
     for (uint32_t i = 0; i < roster->count; i++) {
         if ((builds >> roster->members[i].build & 1u) != 0) {
@@ -58,7 +58,7 @@ static const struct roster_silo *pick_among(const struct sender *sender, const s
 
     for (uint32_t i = 0; i < ROUTE_SILOS_MAX; i++) {
         const struct roster_silo *silo = silos[(rank + i) % count];
-        if (!silence_list_has(&sender->silences, silo->incarnation)) {
+        if (!silence_list_has(&caller->silences, silo->incarnation)) {
             return silo;
         }
     }
@@ -66,17 +66,17 @@ static const struct roster_silo *pick_among(const struct sender *sender, const s
 }
 
 /* NULL: there is no silo. */
-static const struct roster_silo *pick_silo(const struct sender *sender, const struct team *team, uint32_t rank)
+static const struct roster_silo *pick_silo(const struct retrying_caller *caller, const struct team *team, uint32_t rank)
 {
     const struct roster *roster = service_judge_roster(&team->world->services, team);
     const struct pick_builds builds = find_builds(team_service(team), rank);
-    const struct roster_silo *silo = pick_among(sender, roster, builds.holders, rank);
-    if (silo == NULL || !silence_list_has(&sender->silences, silo->incarnation)) {
+    const struct roster_silo *silo = pick_among(caller, roster, builds.holders, rank);
+    if (silo == NULL || !silence_list_has(&caller->silences, silo->incarnation)) {
         return silo;
     }
 
-    const struct roster_silo *spare = pick_among(sender, roster, builds.spares, rank);
-    if (spare == NULL || silence_list_has(&sender->silences, spare->incarnation)) {
+    const struct roster_silo *spare = pick_among(caller, roster, builds.spares, rank);
+    if (spare == NULL || silence_list_has(&caller->silences, spare->incarnation)) {
         return silo;
     }
     return spare;
@@ -92,7 +92,7 @@ static struct pod *find_answering_pod(struct team *team, const struct roster_sil
     }
 
     for (struct pod *pod = team->deployment.pods; pod < team->deployment.pods + DEPLOYMENT_PODS; pod++) {
-        if (pod->exists && pod->silo.state != SILO_DOWN && pod->silo.stopped_us <= team->world->timeline.now_us &&
+        if (pod->exists && pod->silo.state != SILO_DOWN && pod->silo.stopped_until_us <= team->world->timeline.now_us &&
             qvt_slice_equal(qvt_slice_text(pod->silo.id), qvt_slice_make(silo->id, silo->id_len))) {
             return pod;
         }
@@ -100,87 +100,87 @@ static struct pod *find_answering_pod(struct team *team, const struct roster_sil
     return NULL;
 }
 
-static void plan_next_call(const struct senders *senders, struct sender_call *call, bool is_quiet)
+static void plan_next_call(const struct retrying_callers *callers, struct retried_call *call, bool is_quiet)
 {
-    *call = (struct sender_call){.rank = (call->rank + RANK_STRIDE) % ROLLOUT_SLOTS};
+    *call = (struct retried_call){.rank = (call->rank + RANK_STRIDE) % ROLLOUT_SLOTS};
     if (is_quiet) {
-        call->acts_us = now(senders) + (int64_t)senders->count * QUIET_PAUSE_US;
+        call->next_action_us = now(callers) + (int64_t)callers->count * QUIET_PAUSE_US;
     }
 }
 
-static void try_call(struct senders *senders, struct sender *sender, struct team *team)
+static void try_call(struct retrying_callers *callers, struct retrying_caller *caller, struct team *team)
 {
-    struct world *world = senders->world;
-    struct sender_call *call = &sender->calls[team - world->teams];
-    const bool is_quiet = senders->is_quiet[team - world->teams];
-    const struct roster_silo *silo = pick_silo(sender, team, call->rank);
+    struct world *world = callers->world;
+    struct retried_call *call = &caller->calls[team - world->teams];
+    const bool is_quiet = callers->is_quiet[team - world->teams];
+    const struct roster_silo *silo = pick_silo(caller, team, call->rank);
     if (silo == NULL || call->tries == TRIES_MAX) {
-        plan_next_call(senders, call, is_quiet);
+        plan_next_call(callers, call, is_quiet);
         return;
     }
 
     struct pod *pod = find_answering_pod(team, silo);
-    const bool is_cut_off = now(senders) < sender->cut_off_until_us && !world->calm;
+    const bool is_cut_off = now(callers) < caller->cut_off_until_us && !world->faults_are_over;
     if (pod == NULL || is_cut_off) {
-        world_trace(world, "caller %s gets no answer from %.*s, of build %c of %s", sender->silences.follower->name,
+        world_trace(world, "caller %s gets no answer from %.*s, of build %c of %s", caller->silences.watch->name,
                     (int)silo->id_len, silo->id, 'a' + silo->build, team->service);
         call->tries++;
         call->waits_for = silo->incarnation;
-        call->acts_us = now(senders) + senders->timeout_us;
+        call->next_action_us = now(callers) + callers->timeout_us;
         return;
     }
 
     pod_answer_calls(pod, is_quiet ? 1 : BUSY_CALLS);
     reach_judge_answered(&world->reach, team, silo->build);
-    plan_next_call(senders, call, is_quiet);
+    plan_next_call(callers, call, is_quiet);
 }
 
-void senders_turn(struct senders *senders, struct team *team)
+void retrying_callers_turn(struct retrying_callers *callers, struct team *team)
 {
-    for (struct sender *sender = senders->list; sender < senders->list + senders->count; sender++) {
-        struct sender_call *call = &sender->calls[team - senders->world->teams];
-        silence_list_turn(&sender->silences);
-        if (now(senders) < call->acts_us) {
+    for (struct retrying_caller *caller = callers->list; caller < callers->list + callers->count; caller++) {
+        struct retried_call *call = &caller->calls[team - callers->world->teams];
+        silence_list_turn(&caller->silences);
+        if (now(callers) < call->next_action_us) {
             continue;
         }
 
-        if (call->waits_for != 0 && senders->note_silences) {
-            silence_list_note(&sender->silences, call->waits_for);
+        if (call->waits_for != 0 && callers->note_silences) {
+            silence_list_note(&caller->silences, call->waits_for);
         }
-        try_call(senders, sender, team);
+        try_call(callers, caller, team);
     }
 }
 
-void senders_cut_one_off(struct senders *senders)
+void retrying_callers_cut_one_off(struct retrying_callers *callers)
 {
-    struct dice *dice = &senders->world->fault_dice;
-    struct sender *sender = &senders->list[dice_roll(dice, senders->count)];
+    struct dice *dice = &callers->world->fault_dice;
+    struct retrying_caller *caller = &callers->list[dice_roll(dice, callers->count)];
     const int64_t length_us = dice_between(dice, 2000000, 70000000);
 
-    sender->cut_off_until_us = now(senders) + length_us;
-    world_trace(senders->world, "caller %s is cut off for %lld ms", sender->silences.follower->name,
+    caller->cut_off_until_us = now(callers) + length_us;
+    world_trace(callers->world, "caller %s is cut off for %lld ms", caller->silences.watch->name,
                 (long long)length_us / 1000);
 }
 
-void senders_init(struct senders *senders, struct world *world)
+void retrying_callers_init(struct retrying_callers *callers, struct world *world)
 {
     struct dice *dice = &world->dice;
-    *senders = (struct senders){.world = world};
-    senders->count = world->follower_count = 1 + dice_roll(dice, SENDERS);
-    senders->note_silences = dice_mille(dice, 750);
-    senders->timeout_us = dice_mille(dice, 500) ? 0 : 2000000;
-    world_trace(world, "%u callers wait %lld ms for an answer, and report %s", senders->count,
-                (long long)senders->timeout_us / 1000, senders->note_silences ? "silences" : "nothing");
+    *callers = (struct retrying_callers){.world = world};
+    callers->count = world->watch_count = 1 + dice_roll(dice, RETRYING_CALLERS);
+    callers->note_silences = dice_per_mille(dice, 750);
+    callers->timeout_us = dice_per_mille(dice, 500) ? 0 : 2000000;
+    world_trace(world, "%u callers wait %lld ms for an answer, and report %s", callers->count,
+                (long long)callers->timeout_us / 1000, callers->note_silences ? "silences" : "nothing");
 
-    for (unsigned team = 0; team < SERVICE_JUDGE_TEAMS; team++) {
-        senders->is_quiet[team] = dice_mille(dice, 600);
-        world_trace(world, "%s is %s", world->teams[team].service, senders->is_quiet[team] ? "quiet" : "busy");
+    for (unsigned team = 0; team < TEAMS; team++) {
+        callers->is_quiet[team] = dice_per_mille(dice, 600);
+        world_trace(world, "%s is %s", world->teams[team].service, callers->is_quiet[team] ? "quiet" : "busy");
     }
 
-    for (unsigned i = 0; i < senders->count; i++) {
-        silence_list_init(&senders->list[i].silences, &world->followers[i]);
-        for (unsigned team = 0; team < SERVICE_JUDGE_TEAMS; team++) {
-            senders->list[i].calls[team].rank = dice_roll(dice, ROLLOUT_SLOTS);
+    for (unsigned i = 0; i < callers->count; i++) {
+        silence_list_init(&callers->list[i].silences, &world->watches[i]);
+        for (unsigned team = 0; team < TEAMS; team++) {
+            callers->list[i].calls[team].rank = dice_roll(dice, ROLLOUT_SLOTS);
         }
     }
 }

@@ -6,38 +6,38 @@
 #include "tests/simulation/service_judge.h"
 #include "tests/simulation/silence_list.h"
 
-#define SENDERS 3u
+#define RETRYING_CALLERS 3u
 
 /* A sender makes one call of a service at a time. */
-struct sender_call {
-    uint32_t rank;      /* of the actor's slot */
-    unsigned tries;     /* that got no answer */
-    uint64_t waits_for; /* the incarnation that does not answer; 0: none */
-    int64_t acts_us;    /* the sender waits until then */
+struct retried_call {
+    uint32_t rank;          /* of the actor's slot */
+    unsigned tries;         /* that got no answer */
+    uint64_t waits_for;     /* the incarnation that does not answer; 0: none */
+    int64_t next_action_us; /* the sender waits until then */
 };
 
-struct sender {
+struct retrying_caller {
     struct silence_list silences;
-    struct sender_call calls[SERVICE_JUDGE_TEAMS];
+    struct retried_call calls[TEAMS];
     int64_t cut_off_until_us; /* it reaches the trackers, but no silo */
 };
 
-struct senders {
+struct retrying_callers {
     struct world *world;
-    struct sender list[SENDERS]; /* each has the follower of its index */
+    struct retrying_caller list[RETRYING_CALLERS]; /* each has the follower of its index */
     unsigned count;
-    bool note_silences;                 /* otherwise they avoid no silo and report nothing */
-    bool is_quiet[SERVICE_JUDGE_TEAMS]; /* the service gets about one call a second */
-    int64_t timeout_us;                 /* how long they wait for an answer; 0: connections are refused at once */
+    bool note_silences;   /* otherwise they avoid no silo and report nothing */
+    bool is_quiet[TEAMS]; /* the service gets about one call a second */
+    int64_t timeout_us;   /* how long they wait for an answer; 0: connections are refused at once */
 };
 
 /* Call it before the world makes its followers, because it sets their number. */
-void senders_init(struct senders *senders, struct world *world);
+void retrying_callers_init(struct retrying_callers *callers, struct world *world);
 
 /* Makes the calls of the team's service that are due. Call it several times a second. */
-void senders_turn(struct senders *senders, struct team *team);
+void retrying_callers_turn(struct retrying_callers *callers, struct team *team);
 
 /* A fault: any sender reaches no silo for a while. */
-void senders_cut_one_off(struct senders *senders);
+void retrying_callers_cut_one_off(struct retrying_callers *callers);
 
 #endif

@@ -50,7 +50,7 @@ static bool is_served_well(const struct team *team, unsigned target)
     uint32_t most = 0;
     bool is_good = false;
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        const unsigned build = ask_build_number(service->builds[i]->build_id);
+        const unsigned build = build_number_of(service->builds[i]->build_id);
         if (build != target && service->builds[i]->slots > most) {
             most = service->builds[i]->slots;
             is_good = !team->shows_flaw[build];
@@ -102,9 +102,9 @@ static bool has_good_calls(const rollout_message *rollout)
 }
 
 /* Whether no comparison could show that the target is bad. */
-static bool is_blind(const struct team *team, const rollout_message *rollout, bool follows_good)
+static bool lacks_good_comparison(const struct team *team, const rollout_message *rollout, bool follows_good)
 {
-    const unsigned current = ask_build_number(rollout->from_build->build_id);
+    const unsigned current = build_number_of(rollout->from_build->build_id);
     return team->shows_flaw[current] ||
            (deployment_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
 }
@@ -120,7 +120,7 @@ static void check_completion(struct service_judge *judge, const struct team *tea
     if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten || team->asked_to_skip[build]) {
         return;
     }
-    if (is_blind(team, rollout, known->follows_good[build])) {
+    if (lacks_good_comparison(team, rollout, known->follows_good[build])) {
         judge->uncompared++;
     } else {
         BROKEN(judge, "the bad build %c of %s completes", 'a' + build, team->service);
@@ -130,14 +130,14 @@ static void check_completion(struct service_judge *judge, const struct team *tea
 static void check_rollout(struct service_judge *judge, const struct change *change, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
-    const struct image *stored = server_record(&judge->world->server, RECORD_KIND_ROLLOUT, image_key(image));
+    const struct image *stored = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (rollout->service[0] == '\0') {
         BROKEN(judge, "silos of services get a rollout of actor types");
         return;
     }
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(rollout->service))];
-    const unsigned build = ask_build_number(rollout->target_build->build_id);
+    const unsigned build = build_number_of(rollout->target_build->build_id);
     const rollout_message *before = stored == NULL ? NULL : image_message(stored);
     const bool has_changed = !change_restores(change) &&
                              (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
@@ -157,10 +157,10 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
 }
 
 /* Whether some tracker has not seen the service's record since it started. */
-static bool has_stranger(struct service_judge *judge, const struct team *team)
+static bool has_uninformed_tracker(struct service_judge *judge, const struct team *team)
 {
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
-        if (case_of(judge, team)->boots[i] != judge->world->trackers[i].boot) {
+        if (case_of(judge, team)->processes[i] != judge->world->trackers[i].process) {
             return true;
         }
     }
@@ -175,14 +175,14 @@ static void check_standings(struct service_judge *judge, const struct change *ch
     struct service_case *known = case_of(judge, team);
     const bool is_missing = team_service(team) == NULL;
     if (is_missing && !change_restores(change)) {
-        known->is_from_stranger = has_stranger(judge, team);
+        known->is_from_uninformed_tracker = has_uninformed_tracker(judge, team);
     }
     /* Beginning anew takes a lease time, and the second build may be deployed meanwhile. */
     const bool begins = is_missing ? !change_restores(change) : service->settling;
-    known->was_forgotten |= begins && known->is_from_stranger && team->builds > 1;
+    known->was_forgotten |= begins && known->is_from_uninformed_tracker && team->builds > 1;
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
-        const unsigned build = ask_build_number(record->build_id);
+        const unsigned build = build_number_of(record->build_id);
         const enum proto_standing standing = (enum proto_standing)record->standing;
         world_trace(judge->world, "  %s: build %c, standing %d, %u silos of %u, %u slots", service->name, 'a' + build,
                     (int)standing, record->silos, service->size, record->slots);
@@ -202,7 +202,7 @@ void service_judge_claim_given(struct service_judge *judge, const struct silo *s
 {
     const service_message *service = team_service(&judge->world->teams[index_of(judge, qvt_slice_text(silo->service))]);
     if (silo->state != SILO_SERVING || team_standing(service, silo->minor) != STANDING_REJECTED ||
-        !position_equal(&reply->position, &judge->world->server.primary.head)) {
+        !position_equal(&reply->position, &judge->world->store.primary.head)) {
         return;
     }
     Quark__Version__V1__BuildClaim *claim =
@@ -220,13 +220,13 @@ void service_judge_claim_given(struct service_judge *judge, const struct silo *s
 }
 
 /* Returns when the build was last rejected according to the claims of living silos, or 0 if no claim rejects it. */
-static int64_t find_claimed_rejection_us(const struct truth *truth, uint64_t key)
+static int64_t find_claimed_rejection_us(const struct store_node *node, uint64_t key)
 {
     int64_t newest_us = 0;
-    for (size_t i = 0; i < truth->record_count; i++) {
+    for (size_t i = 0; i < node->record_count; i++) {
         struct silo_claim claim = {.count = 0};
-        if (silo_lives(image_silo(truth->records[i]))) {
-            (void)silo_claim_read(&claim, image_silo(truth->records[i]));
+        if (silo_lives(image_silo(node->records[i]))) {
+            (void)silo_claim_read(&claim, image_silo(node->records[i]));
         }
         for (const struct claimed_build *build = claim.builds; build < claim.builds + claim.count; build++) {
             if (build->key == key && build->standing >= CLAIMED_REJECTED && build->decided_us > newest_us) {
@@ -246,11 +246,11 @@ static void check_claims(struct service_judge *judge, const struct change *chang
         !service->settling && team_service(team) != NULL && team_service(team)->settling && !change_restores(change);
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
-        const unsigned build = ask_build_number(record->build_id);
+        const unsigned build = build_number_of(record->build_id);
         const bool is_rejected = (int)record->standing == STANDING_REJECTED;
         int64_t *accepted_us = &case_of(judge, team)->accepted_us[build];
         const bool must_stay =
-            has_settled && find_claimed_rejection_us(&judge->world->server.primary, record->key) > *accepted_us;
+            has_settled && find_claimed_rejection_us(&judge->world->store.primary, record->key) > *accepted_us;
         judge->claimed += must_stay;
         if (must_stay && !is_rejected) {
             BROKEN(judge, "build %c of %s loses a rejection that a silo has brought back", 'a' + build, service->name);
@@ -305,21 +305,21 @@ static void add_member(struct roster *roster, qvt_slice id, uint64_t incarnation
 /* Reading the silos is slow, so the judge does that only after a change. */
 const struct roster *service_judge_roster(struct service_judge *judge, const struct team *team)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     struct roster *roster = &case_of(judge, team)->roster;
-    if (position_equal(&roster->position, &truth->head)) {
+    if (position_equal(&roster->position, &node->head)) {
         return roster;
     }
-    *roster = (struct roster){.position = truth->head};
-    for (size_t i = 0; i < truth->record_count; i++) {
-        const unsigned build = team_build_of(team, truth->records[i]);
-        const struct mirror_silo *silo = image_silo(truth->records[i]);
+    *roster = (struct roster){.position = node->head};
+    for (size_t i = 0; i < node->record_count; i++) {
+        const unsigned build = team_build_of(team, node->records[i]);
+        const struct mirror_silo *silo = image_silo(node->records[i]);
         if (build == TEAM_BUILDS) {
             continue;
         }
         roster->running[build]++;
         if (silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect) {
-            add_member(roster, image_key(truth->records[i]), silo->incarnation, build);
+            add_member(roster, image_key(node->records[i]), silo->incarnation, build);
         }
     }
     return roster;
@@ -425,12 +425,12 @@ void service_judge_turn(struct service_judge *judge, const struct team *team)
     const char *broken = check_shares(judge, team);
     for (unsigned i = 0; i < world->tracker_count; i++) {
         const struct tracker *tracker = &world->trackers[i];
-        if (tracker->up && position_equal(&tracker->head, &world->server.primary.head) && team_service(team) != NULL) {
-            known->boots[i] = tracker->boot;
+        if (tracker->up && position_equal(&tracker->head, &world->store.primary.head) && team_service(team) != NULL) {
+            known->processes[i] = tracker->process;
         }
     }
-    known->right_us = broken == NULL ? world->timeline.now_us : known->right_us;
-    if (decision_judge_may_have_followed(&world->decisions, known->right_us)) {
+    known->shares_valid_us = broken == NULL ? world->timeline.now_us : known->shares_valid_us;
+    if (decision_judge_shares_are_due(&world->decisions, known->shares_valid_us)) {
         BROKEN(judge, "%s: %s", team->service, broken);
     }
 }
@@ -442,7 +442,7 @@ static unsigned holder_of(const service_message *service, uint32_t slot)
 {
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         if (rollout_rank(service->slot_order, slot) - service->builds[i]->first_rank < service->builds[i]->slots) {
-            return ask_build_number(service->builds[i]->build_id);
+            return build_number_of(service->builds[i]->build_id);
         }
     }
     return TEAM_BUILDS;
@@ -462,10 +462,11 @@ static unsigned build_of_found(const struct roster *roster, qvt_slice found)
 }
 
 /* Rule: of each service, a find gives just the eligible silos of the build that has the actor's slot. */
-static void check_answer(struct service_judge *judge, const struct team *team, const struct ask *ask, qvt_slice answer)
+static void check_answer(struct service_judge *judge, const struct team *team, const struct call_args *args,
+                         qvt_slice answer)
 {
     const unsigned holder =
-        holder_of(team_service(team), rollout_slot(qvt_slice_text(ask->key), qvt_slice_text(ask->actor_id)));
+        holder_of(team_service(team), rollout_slot(qvt_slice_text(args->key), qvt_slice_text(args->actor_id)));
     const struct roster *roster = service_judge_roster(judge, team);
     const uint32_t *silos = roster->silos;
     uint32_t right = 0, wrong = 0;
@@ -482,19 +483,19 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
     }
     judge->found++;
     if (right != silos[holder] || wrong > 0) {
-        BROKEN(judge, "actor %s belongs to build %c of %s, and gets %u of its %u silos and %u others", ask->actor_id,
+        BROKEN(judge, "actor %s belongs to build %c of %s, and gets %u of its %u silos and %u others", args->actor_id,
                'a' + holder, team->service, right, silos[holder], wrong);
     }
 }
 
 /* The judge has only the store's newest records, so it leaves out answers about earlier ones. */
-void service_judge_found(struct service_judge *judge, const struct ask *ask, const struct reply *reply)
+void service_judge_found(struct service_judge *judge, const struct call_args *args, const struct reply *reply)
 {
-    if (!position_equal(&reply->position, &judge->world->server.primary.head)) {
+    if (!position_equal(&reply->position, &judge->world->store.primary.head)) {
         return;
     }
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
-        check_answer(judge, &judge->world->teams[i], ask, reply->answer);
+    for (unsigned i = 0; i < TEAMS; i++) {
+        check_answer(judge, &judge->world->teams[i], args, reply->answer);
     }
 }
 

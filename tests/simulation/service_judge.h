@@ -8,7 +8,7 @@
 #include "tests/simulation/store_model.h"
 #include "tests/simulation/team.h"
 
-#define SERVICE_JUDGE_TEAMS 2u
+#define TEAMS 2u
 
 /* The eligible silos of one service, as the store had them at one position. */
 struct roster {
@@ -21,27 +21,28 @@ struct roster {
         size_t id_len;
         uint64_t incarnation;
         unsigned build;
-    } members[SERVER_RECORDS];
+    } members[STORE_MODEL_RECORDS];
 };
 
 /* What the judge remembers of one service. */
 struct service_case {
     bool was_proven[TEAM_BUILDS];
-    bool may_be_rejected[TEAM_BUILDS];       /* there was a finding, or an operator rolled it back */
-    bool was_harmed[TEAM_BUILDS];            /* one of its pods may have ended without leaving in order */
-    bool follows_good[TEAM_BUILDS];          /* a good build served when its last rollout started */
-    uint32_t allowed[TEAM_BUILDS];           /* the highest share that the steps of its last rollout have allowed */
-    uint64_t boots[DECISION_JUDGE_TRACKERS]; /* the last process of each tracker that has seen the service's record */
-    bool is_from_stranger;                   /* a tracker that did not know the service may have made its record */
-    bool was_forgotten;                      /* a tracker that did not know the service began it anew */
-    int64_t right_us;                        /* when the shares last kept the rules */
-    int64_t accepted_us[TEAM_BUILDS];        /* when a settled record last had the build without a rejection */
+    bool may_be_rejected[TEAM_BUILDS]; /* there was a finding, or an operator rolled it back */
+    bool was_harmed[TEAM_BUILDS];      /* one of its pods may have ended without leaving in order */
+    bool follows_good[TEAM_BUILDS];    /* a good build served when its last rollout started */
+    uint32_t allowed[TEAM_BUILDS];     /* the highest share that the steps of its last rollout have allowed */
+    uint64_t
+        processes[DECISION_JUDGE_TRACKERS]; /* the last process of each tracker that has seen the service's record */
+    bool is_from_uninformed_tracker;        /* a tracker that did not know the service may have made its record */
+    bool was_forgotten;                     /* a tracker that did not know the service began it anew */
+    int64_t shares_valid_us;                /* when the shares last kept the rules */
+    int64_t accepted_us[TEAM_BUILDS];       /* when a settled record last had the build without a rejection */
     struct roster roster;
 };
 
 struct service_judge {
     struct world *world;
-    struct service_case cases[SERVICE_JUDGE_TEAMS];
+    struct service_case cases[TEAMS];
     /* What the run came to. */
     uint64_t started;
     uint64_t completed;
@@ -65,7 +66,7 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
 void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply);
 
 /* A tracker has answered where an actor of the shared type is. */
-void service_judge_found(struct service_judge *judge, const struct ask *ask, const struct reply *reply);
+void service_judge_found(struct service_judge *judge, const struct call_args *args, const struct reply *reply);
 
 /* Call it several times a second. */
 void service_judge_turn(struct service_judge *judge, const struct team *team);

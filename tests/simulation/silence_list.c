@@ -6,10 +6,10 @@ enum { SOON_US = 250000, REPEAT_US = 10000000 };
 
 static int64_t now(const struct silence_list *list)
 {
-    return list->follower->world->timeline.now_us;
+    return list->watch->world->timeline.now_us;
 }
 
-static bool lasts(const struct silence_list *list, const struct noted_silence *entry)
+static bool is_avoided(const struct silence_list *list, const struct noted_silence *entry)
 {
     return now(list) < entry->since_us + entry->length_us;
 }
@@ -45,7 +45,7 @@ bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
 {
     for (const struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
         if (entry->incarnation == incarnation) {
-            return lasts(list, entry);
+            return is_avoided(list, entry);
         }
     }
     return false;
@@ -57,12 +57,12 @@ bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
 static void run_arrival(struct event *event)
 {
     struct silence_list *list = (struct silence_list *)(void *)((char *)event - offsetof(struct silence_list, arrival));
-    struct follower *follower = list->follower;
-    if (follower->watcher == NULL || follower->watches != list->report.watch) {
+    struct watch_client *watch = list->watch;
+    if (watch->watcher == NULL || watch->watch_number != list->report.watch) {
         return;
     }
-    if (!tracker_listens(follower->tracker)) {
-        timeline_set(&follower->world->timeline, event, follower->tracker->link.stopped_us);
+    if (!tracker_is_responsive(watch->tracker)) {
+        timeline_set(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
         return;
     }
 
@@ -73,18 +73,18 @@ static void run_arrival(struct event *event)
     request.still_silent = list->report.still_silent;
     request.n_still_silent = list->report.still_silent_count;
 
-    world_trace(follower->world, "caller %s reports %zu new and %zu earlier silences to %s", follower->name,
-                request.n_silent, request.n_still_silent, follower->tracker->name);
-    watcher_report_silences(follower->watcher, &request);
+    world_trace(watch->world, "caller %s reports %zu new and %zu earlier silences to %s", watch->name, request.n_silent,
+                request.n_still_silent, watch->tracker->name);
+    watcher_report_silences(watch->watcher, &request);
 }
 
 static void make_report(struct silence_list *list)
 {
     struct silence_report *report = &list->report;
-    *report = (struct silence_report){.watch = list->follower->watches};
+    *report = (struct silence_report){.watch = list->watch->watch_number};
 
     for (struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
-        if (!lasts(list, entry)) {
+        if (!is_avoided(list, entry)) {
             continue;
         }
         if (entry->is_reported) {
@@ -98,11 +98,11 @@ static void make_report(struct silence_list *list)
 
 void silence_list_turn(struct silence_list *list)
 {
-    const struct follower *follower = list->follower;
-    if (follower->watcher == NULL || list->arrival.index != EVENT_NONE) {
+    const struct watch_client *watch = list->watch;
+    if (watch->watcher == NULL || list->arrival.index != EVENT_NONE) {
         return;
     }
-    if (follower->watches != list->report.watch) {
+    if (watch->watch_number != list->report.watch) {
         list->reports_us = earlier_of(list->reports_us, now(list) + SOON_US);
     }
     if (now(list) < list->reports_us) {
@@ -112,12 +112,12 @@ void silence_list_turn(struct silence_list *list)
     make_report(list);
     list->reports_us = now(list) + REPEAT_US;
     if (list->report.silent_count + list->report.still_silent_count > 0) {
-        timeline_set(&follower->world->timeline, &list->arrival,
-                     now(list) + world_delay_us(follower->world, follower->tracker->index));
+        timeline_set(&watch->world->timeline, &list->arrival,
+                     now(list) + world_delay_us(watch->world, watch->tracker->index));
     }
 }
 
-void silence_list_init(struct silence_list *list, struct follower *follower)
+void silence_list_init(struct silence_list *list, struct watch_client *watch)
 {
-    *list = (struct silence_list){.follower = follower, .arrival = {.index = EVENT_NONE, .run = run_arrival}};
+    *list = (struct silence_list){.watch = watch, .arrival = {.index = EVENT_NONE, .run = run_arrival}};
 }

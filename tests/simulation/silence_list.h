@@ -20,7 +20,7 @@ struct silence_report {
 };
 
 struct silence_list {
-    struct follower *follower;
+    struct watch_client *watch;
     struct noted_silence entries[SILENCES_MAX];
     int64_t reports_us; /* when the next report is due */
     struct silence_report report;
@@ -28,7 +28,7 @@ struct silence_list {
 };
 
 /* The reports travel on the follower's watch. */
-void silence_list_init(struct silence_list *list, struct follower *follower);
+void silence_list_init(struct silence_list *list, struct watch_client *watch);
 
 /* The silo has not answered. */
 void silence_list_note(struct silence_list *list, uint64_t incarnation);

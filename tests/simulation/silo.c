@@ -7,28 +7,28 @@
 #include "server/mirror/drains/drain.h"
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 700000, PATIENCE_US = 6000000 };
+enum { CALL_TIMEOUT_US = 700000, RETRY_FOR_US = 6000000 };
 
-static void write_again(struct silo *silo);
+static void send_write(struct silo *silo);
 
 static int64_t now(const struct silo *silo)
 {
     return silo->world->timeline.now_us;
 }
 
-static struct tracker *endpoint(const struct silo *silo)
+static struct tracker *current_tracker(const struct silo *silo)
 {
     return &silo->world->trackers[silo->endpoint];
 }
 
-static void move_on(struct silo *silo)
+static void switch_tracker(struct silo *silo)
 {
     silo->endpoint = (silo->endpoint + 1) % silo->world->tracker_count;
 }
 
-static void repeat_at(struct silo *silo, int64_t delay_us)
+static void retry_after(struct silo *silo, int64_t delay_us)
 {
-    timeline_set(&silo->world->timeline, &silo->again, now(silo) + delay_us);
+    timeline_set(&silo->world->timeline, &silo->retry, now(silo) + delay_us);
 }
 
 /* ---- writes ---- */
@@ -43,36 +43,36 @@ static void keep_claim(struct silo *silo, const struct reply *reply)
     }
 }
 
-static void learn(struct silo *silo, const struct reply *reply)
+static void keep_registration(struct silo *silo, const struct reply *reply)
 {
     silo->incarnation = reply->incarnation;
     keep_claim(silo, reply);
     memcpy(silo->store_id, reply->position.store_id, sizeof silo->store_id);
 }
 
-static void begin_write(struct silo *silo, enum ask_kind kind)
+static void begin_write(struct silo *silo, enum call_kind kind)
 {
-    silo->ask = (struct ask){
+    silo->args = (struct call_args){
         .kind = kind, .ttl_ms = silo->ttl_ms, .types = silo->types, .minor = silo->minor, .service = silo->service};
-    memcpy(silo->ask.key, silo->id, sizeof silo->ask.key);
-    memcpy(silo->ask.instance, silo->instance, sizeof silo->instance);
-    if (kind == ASK_REGISTER) {
-        silo->ask.held = silo->incarnation;
-        silo->ask.claim = silo->claim;
-        memcpy(silo->ask.held_store_id, silo->store_id, sizeof silo->store_id);
+    memcpy(silo->args.key, silo->id, sizeof silo->args.key);
+    memcpy(silo->args.instance, silo->instance, sizeof silo->instance);
+    if (kind == CALL_REGISTER) {
+        silo->args.held = silo->incarnation;
+        silo->args.claim = silo->claim;
+        memcpy(silo->args.held_store_id, silo->store_id, sizeof silo->store_id);
     } else {
-        silo->ask.incarnation = silo->incarnation;
+        silo->args.incarnation = silo->incarnation;
     }
-    silo->ask.port = 1000 + (uint32_t)(silo->world->requests % 60000);
-    world_request_id(silo->world, silo->ask.request_id);
+    silo->args.port = 1000 + (uint32_t)(silo->world->requests % 60000);
+    world_request_id(silo->world, silo->args.request_id);
     silo->writing = true;
-    silo->gives_up_us = now(silo) + PATIENCE_US;
-    write_again(silo);
+    silo->gives_up_us = now(silo) + RETRY_FOR_US;
+    send_write(silo);
 }
 
-static void beat_soon(struct silo *silo)
+static void schedule_heartbeat(struct silo *silo)
 {
-    timeline_set(&silo->world->timeline, &silo->pulse, now(silo) + (int64_t)silo->ttl_ms * 1000 / 3);
+    timeline_set(&silo->world->timeline, &silo->next_heartbeat, now(silo) + (int64_t)silo->ttl_ms * 1000 / 3);
 }
 
 static void end_process(struct silo *silo, int64_t down_us)
@@ -81,66 +81,66 @@ static void end_process(struct silo *silo, int64_t down_us)
     silo->state = SILO_DOWN;
     silo->writing = false;
     call_cancel(silo->call);
-    call_cancel(silo->beat);
-    silo->call = silo->beat = NULL;
-    timeline_remove(&silo->world->timeline, &silo->pulse);
+    call_cancel(silo->heartbeat);
+    silo->call = silo->heartbeat = NULL;
+    timeline_remove(&silo->world->timeline, &silo->next_heartbeat);
     if (silo->is_in_pod) {
-        timeline_remove(&silo->world->timeline, &silo->again);
+        timeline_remove(&silo->world->timeline, &silo->retry);
     } else {
-        repeat_at(silo, down_us);
+        retry_after(silo, down_us);
     }
 }
 
 static void on_registered(struct silo *silo, const struct reply *reply)
 {
     if (reply->status == QVT_OK) {
-        learn(silo, reply);
+        keep_registration(silo, reply);
         silo->state = SILO_SERVING;
-        beat_soon(silo);
+        schedule_heartbeat(silo);
     } else if (strcmp(reply->reason, "SUPERSEDED") == 0) {
         end_process(silo, dice_between(&silo->world->dice, 500000, 8000000));
     } else {
-        repeat_at(silo, 500000);
+        retry_after(silo, 500000);
     }
 }
 
 /* What a replica cannot say now is asked of another; a write in doubt is repeated with its request_id. */
-static void on_write(void *data, const struct ask *ask, const struct reply *reply)
+static void on_write(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct silo *silo = data;
     silo->call = NULL;
-    world_trace(silo->world, "silo %s %d: %s %s", silo->id, ask->kind, qvt_status_text(reply->status), reply->reason);
+    world_trace(silo->world, "silo %s %d: %s %s", silo->id, args->kind, qvt_status_text(reply->status), reply->reason);
     if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
         if (now(silo) < silo->gives_up_us) {
-            move_on(silo);
-            repeat_at(silo, dice_between(&silo->world->dice, 20000, 400000));
+            switch_tracker(silo);
+            retry_after(silo, dice_between(&silo->world->dice, 20000, 400000));
             return;
         }
     }
     silo->writing = false;
-    if (ask->kind == ASK_REGISTER) {
+    if (args->kind == CALL_REGISTER) {
         on_registered(silo, reply);
-    } else if (ask->kind == ASK_UNREGISTER) {
+    } else if (args->kind == CALL_UNREGISTER) {
         end_process(silo, dice_between(&silo->world->dice, 100000, 8000000));
     }
 }
 
-static void write_again(struct silo *silo)
+static void send_write(struct silo *silo)
 {
-    silo->call = call_new(silo->world, endpoint(silo), &silo->ask, CALL_US, on_write, silo);
+    silo->call = call_new(silo->world, current_tracker(silo), &silo->args, CALL_TIMEOUT_US, on_write, silo);
 }
 
-static void run_again(struct event *event)
+static void run_retry(struct event *event)
 {
-    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, again));
-    if (silo->stopped_us > now(silo)) {
-        timeline_set(&silo->world->timeline, event, silo->stopped_us);
+    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, retry));
+    if (silo->stopped_until_us > now(silo)) {
+        timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
     } else if (silo->state == SILO_DOWN) {
         silo_start(silo);
     } else if (silo->writing) {
-        write_again(silo);
+        send_write(silo);
     } else if (silo->state == SILO_REGISTERING) {
-        begin_write(silo, ASK_REGISTER);
+        begin_write(silo, CALL_REGISTER);
     }
 }
 
@@ -150,13 +150,14 @@ static void register_again(struct silo *silo)
 {
     if (silo->call == NULL && !silo->writing) {
         silo->state = SILO_REGISTERING;
-        begin_write(silo, ASK_REGISTER);
+        begin_write(silo, CALL_REGISTER);
     }
 }
 
 static bool is_drained_by_release(const struct silo *silo)
 {
-    return drain_view(server_record(&silo->world->server, RECORD_KIND_DRAIN, qvt_slice_text(silo->id))).is_by_release;
+    return drain_view(store_model_record(&silo->world->store, RECORD_KIND_DRAIN, qvt_slice_text(silo->id)))
+        .is_by_release;
 }
 
 /* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer.
@@ -176,11 +177,11 @@ static void follow_drain(struct silo *silo, int phase)
     }
 }
 
-static void on_beat(void *data, const struct ask *ask, const struct reply *reply)
+static void on_heartbeat(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct silo *silo = data;
-    silo->beat = NULL;
-    if (silo->state != SILO_SERVING || ask->incarnation != silo->incarnation) {
+    silo->heartbeat = NULL;
+    if (silo->state != SILO_SERVING || args->incarnation != silo->incarnation) {
         return;
     }
     if (reply->status == QVT_OK) {
@@ -193,43 +194,44 @@ static void on_beat(void *data, const struct ask *ask, const struct reply *reply
     } else if (strcmp(reply->reason, "SUPERSEDED") == 0) {
         end_process(silo, dice_between(&silo->world->dice, 500000, 8000000));
     } else if (reply->status != QVT_OK) {
-        move_on(silo);
-        timeline_set(&silo->world->timeline, &silo->pulse, now(silo) + 50000);
+        switch_tracker(silo);
+        timeline_set(&silo->world->timeline, &silo->next_heartbeat, now(silo) + 50000);
     }
 }
 
 /* A report is sent again, with the same number and the same calls, until a tracker answers it. */
-static void add_report(struct silo *silo, struct ask *ask)
+static void add_report(struct silo *silo, struct call_args *args)
 {
     if (!silo->is_report_open) {
         silo->is_report_open = true;
         silo->report++;
         silo->reported = silo->counted;
-        silo->counted = (struct ask_calls){.ok = 0};
+        silo->counted = (struct actor_calls){.ok = 0};
     }
-    ask->types = silo->types;
-    ask->minor = silo->minor;
-    ask->service = silo->service;
-    ask->report = silo->report;
-    ask->calls = silo->reported;
+    args->types = silo->types;
+    args->minor = silo->minor;
+    args->service = silo->service;
+    args->report = silo->report;
+    args->calls = silo->reported;
 }
 
-static void run_pulse(struct event *event)
+static void run_heartbeat(struct event *event)
 {
-    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, pulse));
-    if (silo->stopped_us > now(silo)) {
-        timeline_set(&silo->world->timeline, event, silo->stopped_us);
+    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, next_heartbeat));
+    if (silo->stopped_until_us > now(silo)) {
+        timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
         return;
     }
-    beat_soon(silo);
-    if (silo->state == SILO_SERVING && silo->beat == NULL) {
-        struct ask ask = {
-            .kind = ASK_HEARTBEAT, .incarnation = silo->incarnation, .is_empty = silo->empty_us <= now(silo)};
-        memcpy(ask.key, silo->id, sizeof ask.key);
+    schedule_heartbeat(silo);
+    if (silo->state == SILO_SERVING && silo->heartbeat == NULL) {
+        struct call_args args = {
+            .kind = CALL_HEARTBEAT, .incarnation = silo->incarnation, .is_empty = silo->empty_us <= now(silo)};
+        memcpy(args.key, silo->id, sizeof args.key);
         if (silo->is_in_pod) {
-            add_report(silo, &ask);
+            add_report(silo, &args);
         }
-        silo->beat = call_new(silo->world, endpoint(silo), &ask, (int64_t)silo->ttl_ms * 1000 / 6, on_beat, silo);
+        silo->heartbeat =
+            call_new(silo->world, current_tracker(silo), &args, (int64_t)silo->ttl_ms * 1000 / 6, on_heartbeat, silo);
     }
 }
 
@@ -239,8 +241,8 @@ static void init_down(struct silo *silo, struct world *world, unsigned index)
 {
     *silo = (struct silo){.world = world, .state = SILO_DOWN};
     snprintf(silo->id, sizeof silo->id, "s%u", index);
-    silo->again = (struct event){.index = EVENT_NONE, .run = run_again};
-    silo->pulse = (struct event){.index = EVENT_NONE, .run = run_pulse};
+    silo->retry = (struct event){.index = EVENT_NONE, .run = run_retry};
+    silo->next_heartbeat = (struct event){.index = EVENT_NONE, .run = run_heartbeat};
 }
 
 void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, unsigned minor, uint32_t ttl_ms)
@@ -254,8 +256,8 @@ void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, u
 void silo_init(struct silo *silo, struct world *world, unsigned index)
 {
     init_down(silo, world, index);
-    silo->ttl_ms = (2000 + 1000 * dice_roll(&world->dice, 4)) * (world->slowness > 1 ? 10 : 1);
-    timeline_set(&world->timeline, &silo->again, world->timeline.now_us + dice_between(&world->dice, 1000000, 9000000));
+    silo->ttl_ms = (2000 + 1000 * dice_roll(&world->dice, 4)) * (world->time_scale > 1 ? 10 : 1);
+    timeline_set(&world->timeline, &silo->retry, world->timeline.now_us + dice_between(&world->dice, 1000000, 9000000));
 }
 
 void silo_start(struct silo *silo)
@@ -267,17 +269,18 @@ void silo_start(struct silo *silo)
     silo->claim.len = 0;
     if (!silo->is_in_pod) {
         silo->types = dice_roll(dice, 4);
-        silo->minor = dice_mille(dice, 600) || silo->world->newest == 0 ? silo->world->newest : silo->world->newest - 1;
+        silo->minor = dice_per_mille(dice, 600) || silo->world->newest_minor == 0 ? silo->world->newest_minor
+                                                                                  : silo->world->newest_minor - 1;
     }
     silo->started_us = now(silo);
-    silo->counted = (struct ask_calls){.ok = 0};
+    silo->counted = (struct actor_calls){.ok = 0};
     silo->report = 0;
     silo->is_report_open = false;
     silo->empty_us = INT64_MAX;
     silo->endpoint = dice_roll(dice, silo->world->tracker_count);
-    silo->stopped_us = 0;
+    silo->stopped_until_us = 0;
     silo->state = SILO_REGISTERING;
-    begin_write(silo, ASK_REGISTER);
+    begin_write(silo, CALL_REGISTER);
 }
 
 void silo_kill(struct silo *silo, int64_t down_us)
@@ -291,24 +294,24 @@ void silo_leave(struct silo *silo)
 {
     if (silo->state != SILO_DOWN && silo->state != SILO_LEAVING) {
         call_cancel(silo->call);
-        timeline_remove(&silo->world->timeline, &silo->again);
+        timeline_remove(&silo->world->timeline, &silo->retry);
         silo->state = SILO_LEAVING;
-        begin_write(silo, ASK_UNREGISTER);
+        begin_write(silo, CALL_UNREGISTER);
     }
 }
 
 void silo_stop(struct silo *silo, int64_t until_us)
 {
-    if (silo->state != SILO_DOWN && until_us > silo->stopped_us) {
+    if (silo->state != SILO_DOWN && until_us > silo->stopped_until_us) {
         world_trace(silo->world, "silo %s is stopped for %lld ms", silo->id, (long long)(until_us - now(silo)) / 1000);
-        silo->stopped_us = until_us;
+        silo->stopped_until_us = until_us;
     }
 }
 
-void silo_act(struct silo *silo)
+void silo_send_random_write(struct silo *silo)
 {
     struct dice *dice = &silo->world->dice;
-    if (silo->state != SILO_SERVING || silo->writing || silo->stopped_us > now(silo)) {
+    if (silo->state != SILO_SERVING || silo->writing || silo->stopped_until_us > now(silo)) {
         return;
     }
     switch (dice_roll(dice, 12)) {
@@ -317,12 +320,12 @@ void silo_act(struct silo *silo)
     case 2:
     case 3:
         silo->types = 1 + dice_roll(dice, 3);
-        begin_write(silo, ASK_VERSIONS);
+        begin_write(silo, CALL_VERSIONS);
         break;
     case 4:
         silo->types = dice_roll(dice, 4);
-        begin_write(silo, ASK_REGISTER);
+        begin_write(silo, CALL_REGISTER);
         break;
-    default: begin_write(silo, ASK_UPDATE); break;
+    default: begin_write(silo, CALL_UPDATE); break;
     }
 }

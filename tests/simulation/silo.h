@@ -14,28 +14,28 @@ struct silo {
     uint8_t instance[16];
     uint64_t incarnation; /* as the tracker last gave it; 0: none */
     char store_id[STORE_ID_LEN + 1u];
-    struct ask_claim claim;
+    struct encoded_claim claim;
     uint32_t ttl_ms;
     unsigned types;
     unsigned minor;   /* it offers 1.MINOR.0 */
     int64_t empty_us; /* it has no actors left then; INT64_MAX: it does not empty itself */
     unsigned endpoint;
-    int64_t stopped_us;
-    struct ask ask; /* of the write at hand, kept for its repetition */
-    bool writing;   /* a write is under way */
+    int64_t stopped_until_us;
+    struct call_args args; /* of the write at hand, kept for its repetition */
+    bool writing;          /* a write is under way */
     int64_t gives_up_us;
     struct call *call; /* the write's, unless it waits for its repetition */
-    struct call *beat;
-    struct event again; /* the write is repeated, or the next process starts */
-    struct event pulse;
+    struct call *heartbeat;
+    struct event retry; /* the write is repeated, or the next process starts */
+    struct event next_heartbeat;
     /* In a pod. */
     bool is_in_pod;      /* it keeps its version, and the pod starts its processes */
     const char *service; /* as in struct ask */
     int64_t started_us;
-    struct ask_calls counted;  /* calls that are in no report yet */
-    struct ask_calls reported; /* those of the last report */
-    uint64_t report;           /* its number */
-    bool is_report_open;       /* no tracker has answered it */
+    struct actor_calls counted;  /* calls that are in no report yet */
+    struct actor_calls reported; /* those of the last report */
+    uint64_t report;             /* its number */
+    bool is_report_open;         /* no tracker has answered it */
 };
 
 void silo_init(struct silo *silo, struct world *world, unsigned index);
@@ -56,6 +56,6 @@ void silo_leave(struct silo *silo);
 void silo_stop(struct silo *silo, int64_t until_us);
 
 /* It does something on its own account, if it is free to. */
-void silo_act(struct silo *silo);
+void silo_send_random_write(struct silo *silo);
 
 #endif

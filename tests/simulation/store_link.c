@@ -17,24 +17,24 @@ enum request_kind {
     REQUEST_RENEW,
     REQUEST_LAPSED,
     REQUEST_DROP,
-    REQUEST_LOOK,
+    REQUEST_LEASE_ENDS,
     REQUEST_TICK
 };
-enum request_stage { STAGE_AWAY, STAGE_BACK, STAGE_LOST };
+enum request_stage { STAGE_TO_STORE, STAGE_TO_TRACKER, STAGE_LOST };
 
-enum { TICK_US = 1000000, POLL_US = 500000, LOOK_AGAIN_US = 900000, TRIES_MAX = 6 };
+enum { TICK_US = 1000000, POLL_US = 500000, LEASE_REFRESH_US = 900000, TRIES_MAX = 6 };
 
 /* A round trip. */
 struct request {
     struct event event; /* first */
     struct list in_log;
-    struct link *link;
+    struct store_link *link;
     struct link_log *log; /* NULL: LIST */
     enum request_kind kind;
     enum request_stage stage;
     unsigned tries;
-    bool unsent;       /* the connection was known to be gone */
-    int64_t server_us; /* the server's clock less the timeline's, when it answered */
+    bool unsent;             /* the connection was known to be gone */
+    int64_t store_offset_us; /* the server's clock less the timeline's, when it answered */
     union {
         store_on_list on_list;
         store_on_load on_load;
@@ -45,7 +45,7 @@ struct request {
     };
     void *data;
     const struct store_append *append;
-    struct server_answer answer;
+    struct append_result answer;
     struct position head;
     char store_id[STORE_ID_LEN + 1u];
     struct image **records;
@@ -54,8 +54,8 @@ struct request {
     size_t closed_count;
     struct store_lease *leases;
     uint32_t remaining_ms;
-    uint64_t lapsed[SERVER_LEASES];
-    int64_t ends_us[SERVER_LEASES];
+    uint64_t lapsed[STORE_MODEL_LEASES];
+    int64_t ends_us[STORE_MODEL_LEASES];
     size_t count;
     size_t max;
 };
@@ -63,28 +63,28 @@ struct request {
 struct link_log {
     struct store_log base; /* first */
     struct list in_link;
-    struct link *link;
+    struct store_link *link;
     struct list requests;
-    struct position heard; /* up to where the replica was told */
+    struct position delivered; /* up to where the replica was told */
     bool loaded;
     bool appending;
-    struct event news;
+    struct event notification;
     struct event tick;
     int64_t polled_us;
     struct lease_views views; /* the product's */
 };
 
-static struct link *link_of(const struct store_log *log)
+static struct store_link *link_of(const struct store_log *log)
 {
     return ((const struct link_log *)(const void *)log)->link;
 }
 
-static struct server *server_of(const struct link *link)
+static struct store_model *store_of(const struct store_link *link)
 {
-    return &link->world->server;
+    return &link->world->store;
 }
 
-static int64_t now(const struct link *link)
+static int64_t now(const struct store_link *link)
 {
     return link->world->timeline.now_us;
 }
@@ -93,14 +93,14 @@ static int64_t now(const struct link *link)
 
 static int64_t wall_us(void *data)
 {
-    const struct link *link = data;
+    const struct store_link *link = data;
     return now(link) + link->offset_us;
 }
 
 static int64_t monotonic_us(void *data)
 {
-    const struct link *link = data;
-    return now(link) + link->boot_us;
+    const struct store_link *link = data;
+    return now(link) + link->monotonic_offset_us;
 }
 
 /* ---- what the server does ---- */
@@ -112,67 +112,70 @@ static void *allocate(size_t count, size_t size)
     return memory;
 }
 
-static void snapshot(struct request *request)
+static void copy_store_contents(struct request *request)
 {
-    const struct truth *truth = &server_of(request->link)->primary;
-    request->head = truth->head;
-    request->records = allocate(truth->record_count, sizeof(struct image *));
-    for (size_t i = 0; i < truth->record_count; i++) {
-        request->records[request->record_count++] = image_ref(truth->records[i]);
+    const struct store_node *node = &store_of(request->link)->primary;
+    request->head = node->head;
+    request->records = allocate(node->record_count, sizeof(struct image *));
+    for (size_t i = 0; i < node->record_count; i++) {
+        request->records[request->record_count++] = image_ref(node->records[i]);
     }
-    request->closed = allocate(truth->closed_count, sizeof(struct change *));
-    for (size_t i = 0; i < truth->closed_count; i++) {
-        request->closed[request->closed_count++] = change_ref(truth->closed[i]);
+    request->closed = allocate(node->closed_count, sizeof(struct change *));
+    for (size_t i = 0; i < node->closed_count; i++) {
+        request->closed[request->closed_count++] = change_ref(node->closed[i]);
     }
-    request->answer.missed_count = truth->history.count;
-    request->answer.missed = allocate(truth->history.count, sizeof(struct change *));
-    for (size_t i = 0; i < truth->history.count; i++) {
-        request->answer.missed[i] = change_ref(history_at(&truth->history, truth->history.first_revision + i));
+    request->answer.missed_count = node->history.count;
+    request->answer.missed = allocate(node->history.count, sizeof(struct change *));
+    for (size_t i = 0; i < node->history.count; i++) {
+        request->answer.missed[i] = change_ref(history_at(&node->history, node->history.first_revision + i));
     }
 }
 
-static void serve(struct request *request)
+static void execute_request(struct request *request)
 {
-    struct link *link = request->link;
-    struct server *server = server_of(link);
-    int64_t at_us = server_now_us(server, now(link));
-    request->server_us = server->clock_us;
+    struct store_link *link = request->link;
+    struct store_model *store = store_of(link);
+    int64_t at_us = store_model_now_us(store, now(link));
+    request->store_offset_us = store->clock_offset_us;
     switch (request->kind) {
     case REQUEST_LIST:
-    case REQUEST_HEAD: request->head = server->primary.head; break;
+    case REQUEST_HEAD: request->head = store->primary.head; break;
     case REQUEST_RESET:
-        server_reset(server, &request->head, request->store_id);
-        request->head = server->primary.head;
+        store_model_change_id(store, &request->head, request->store_id);
+        request->head = store->primary.head;
         break;
     case REQUEST_FORGET:
-        server_forget(server, &request->head);
-        request->head = server->primary.head;
+        store_model_delete_cluster(store, &request->head);
+        request->head = store->primary.head;
         break;
-    case REQUEST_LOAD: snapshot(request); break;
+    case REQUEST_LOAD: copy_store_contents(request); break;
     case REQUEST_APPEND:
-        server_append(server, request->append, link->replica, link->losses, at_us, now(link), &request->answer);
+        store_model_append(store, request->append, link->tracker, link->conflicts, at_us, now(link), &request->answer);
         break;
     case REQUEST_RENEW:
-        request->head = server->primary.head;
-        request->remaining_ms = server_renew(server, &request->leases[0], at_us, now(link));
+        request->head = store->primary.head;
+        request->remaining_ms = store_model_renew_lease(store, &request->leases[0], at_us, now(link));
         break;
-    case REQUEST_LAPSED: request->count = server_lapsed(server, at_us, request->lapsed, request->max); break;
-    case REQUEST_DROP: server_drop(server, &request->head, request->lapsed, request->count, at_us, now(link)); break;
-    case REQUEST_LOOK:
+    case REQUEST_LAPSED: request->count = store_model_list_lapsed(store, at_us, request->lapsed, request->max); break;
+    case REQUEST_DROP:
+        store_model_drop_leases(store, &request->head, request->lapsed, request->count, at_us, now(link));
+        break;
+    case REQUEST_LEASE_ENDS:
         for (size_t i = 0; i < request->count; i++) {
-            request->ends_us[i] = server_look(server, &request->head, &request->leases[i], at_us, now(link));
+            request->ends_us[i] =
+                store_model_read_lease_end(store, &request->head, &request->leases[i], at_us, now(link));
         }
         break;
     case REQUEST_TICK:
-        server_tick(server, at_us);
-        request->head = server->primary.head;
+        store_model_tick(store, at_us);
+        request->head = store->primary.head;
         break;
     }
 }
 
 /* ---- what the replica is told ---- */
 
-static void forget_answer(struct request *request)
+static void clear_answer(struct request *request)
 {
     for (size_t i = 0; i < request->record_count; i++) {
         image_unref(request->records[i]);
@@ -190,19 +193,19 @@ static void forget_answer(struct request *request)
     free(request->answer.missed);
     request->records = NULL;
     request->record_count = 0;
-    request->answer = (struct server_answer){.missed = NULL};
+    request->answer = (struct append_result){.missed = NULL};
 }
 
 static void free_request(struct request *request)
 {
     timeline_remove(&request->link->world->timeline, &request->event);
     list_remove(&request->in_log);
-    forget_answer(request);
+    clear_answer(request);
     free(request->leases);
     free(request);
 }
 
-static void tell_load(struct request *request, bool answered)
+static void deliver_load(struct request *request, bool answered)
 {
     struct link_log *log = request->log;
     if (!answered) {
@@ -218,13 +221,13 @@ static void tell_load(struct request *request, bool answered)
         .closed = request->closed,
         .closed_count = request->closed_count,
     };
-    log->heard = request->head;
+    log->delivered = request->head;
     log->loaded = true;
     lease_views_deinit(&log->views);
     for (size_t i = 0; i < request->record_count; i++) {
         lease_views_apply_silo(&log->views, request->records[i], wall_us(log->link));
     }
-    link_news(request->link);
+    store_link_notify(request->link);
     request->on_load(request->data, QVT_OK, &snapshot, NULL);
 }
 
@@ -234,14 +237,14 @@ static void note_append(struct request *request)
     struct link_log *log = request->log;
     const struct store_append *append = request->append;
     if (request->answer.outcome == STORE_APPENDED) {
-        log->heard = append->changes[append->change_count - 1]->position;
-        log->link->losses = 0;
+        log->delivered = append->changes[append->change_count - 1]->position;
+        log->link->conflicts = 0;
         store_log_set_turn(&log->base, 0);
         lease_views_append(&log->views, append, wall_us(log->link));
     } else if (request->answer.outcome == STORE_CONFLICT) {
-        log->link->losses++;
+        log->link->conflicts++;
         if (request->answer.missed_count > 0) {
-            log->heard = request->answer.missed[request->answer.missed_count - 1]->position;
+            log->delivered = request->answer.missed[request->answer.missed_count - 1]->position;
             lease_views_apply_changes(&log->views, request->answer.missed, request->answer.missed_count,
                                       wall_us(log->link));
             store_log_set_turn(&log->base, request->answer.turn_left_us);
@@ -249,10 +252,10 @@ static void note_append(struct request *request)
     }
 }
 
-static void tell_append(struct request *request, bool answered)
+static void deliver_append(struct request *request, bool answered)
 {
-    struct link *link = request->link;
-    bool sent = request->stage != STAGE_AWAY && !request->unsent;
+    struct store_link *link = request->link;
+    bool sent = request->stage != STAGE_TO_STORE && !request->unsent;
     qvt_error error;
     request->log->appending = false;
     if (!answered && !sent) {
@@ -267,11 +270,11 @@ static void tell_append(struct request *request, bool answered)
                            own ? 0 : request->answer.missed_count, NULL);
     }
     if (!link->dead) {
-        link_news(link);
+        store_link_notify(link);
     }
 }
 
-static void tell_renew(struct request *request, bool answered)
+static void deliver_renewal(struct request *request, bool answered)
 {
     uint32_t remaining_ms = answered ? request->remaining_ms : 0;
     if (remaining_ms > 0) {
@@ -282,20 +285,20 @@ static void tell_renew(struct request *request, bool answered)
     request->on_renew(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, remaining_ms);
 }
 
-static void look(struct link_log *log);
+static void refresh_lease_ends(struct link_log *log);
 
-static void tell_tick(struct request *request, bool answered)
+static void deliver_tick(struct request *request, bool answered)
 {
     struct link_log *log = request->log;
-    if (answered && !position_equal(&request->head, &log->heard)) {
-        link_news(request->link);
+    if (answered && !position_equal(&request->head, &log->delivered)) {
+        store_link_notify(request->link);
     }
     if (answered && log->loaded) {
-        look(log);
+        refresh_lease_ends(log);
     }
 }
 
-static void tell_look(const struct request *request, bool answered)
+static void deliver_lease_ends(const struct request *request, bool answered)
 {
     for (size_t i = 0; answered && i < request->count; i++) {
         if (request->ends_us[i] > 0) {
@@ -304,7 +307,7 @@ static void tell_look(const struct request *request, bool answered)
     }
 }
 
-static void tell(struct request *request, bool answered)
+static void deliver_result(struct request *request, bool answered)
 {
     static const char *const names[] = {"default"};
     switch (request->kind) {
@@ -312,30 +315,30 @@ static void tell(struct request *request, bool answered)
         request->on_list(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, names,
                          answered && request->head.revision > 0 ? 1 : 0, NULL);
         break;
-    case REQUEST_LOAD: tell_load(request, answered); break;
-    case REQUEST_APPEND: tell_append(request, answered); break;
+    case REQUEST_LOAD: deliver_load(request, answered); break;
+    case REQUEST_APPEND: deliver_append(request, answered); break;
     case REQUEST_RESET:
     case REQUEST_FORGET:
     case REQUEST_HEAD: request->on_head(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, &request->head); break;
-    case REQUEST_RENEW: tell_renew(request, answered); break;
+    case REQUEST_RENEW: deliver_renewal(request, answered); break;
     case REQUEST_LAPSED:
         request->on_lapsed(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, request->lapsed,
                            answered ? request->count : 0);
         break;
     case REQUEST_DROP: break;
-    case REQUEST_LOOK: tell_look(request, answered); break;
-    case REQUEST_TICK: tell_tick(request, answered); break;
+    case REQUEST_LEASE_ENDS: deliver_lease_ends(request, answered); break;
+    case REQUEST_TICK: deliver_tick(request, answered); break;
     }
 }
 
 /* It is off every list before the replica hears of it, which may close the log. */
-static void end(struct request *request, bool answered)
+static void finish_request(struct request *request, bool answered)
 {
     list_remove(&request->in_log);
     if (answered) {
-        request->link->offset_us = request->server_us;
+        request->link->offset_us = request->store_offset_us;
     }
-    tell(request, answered);
+    deliver_result(request, answered);
     free_request(request);
 }
 
@@ -343,62 +346,62 @@ static void end(struct request *request, bool answered)
 
 static void send_again(struct request *request, int64_t delay_us)
 {
-    forget_answer(request);
-    request->stage = STAGE_AWAY;
+    clear_answer(request);
+    request->stage = STAGE_TO_STORE;
     timeline_set(&request->link->world->timeline, &request->event, now(request->link) + delay_us);
 }
 
-static void lose(struct request *request)
+static void lose_request(struct request *request)
 {
     struct world *world = request->link->world;
     request->stage = STAGE_LOST;
     timeline_set(&world->timeline, &request->event, now(request->link) + dice_between(&world->dice, 1000, 400000));
 }
 
-static void arrive(struct request *request)
+static void arrive_at_store(struct request *request)
 {
     struct world *world = request->link->world;
-    if (request->link->cut || !world->server.up || world_loses(world)) {
-        request->unsent = request->tries == 0 && request->link->cut && dice_mille(&world->dice, 500);
-        lose(request);
+    if (request->link->cut || !world->store.up || world_loses_message(world)) {
+        request->unsent = request->tries == 0 && request->link->cut && dice_per_mille(&world->dice, 500);
+        lose_request(request);
         return;
     }
-    serve(request);
-    request->stage = STAGE_BACK;
-    timeline_set(&world->timeline, &request->event, now(request->link) + world_delay_us(world, request->link->replica));
-    if (world_loses(world)) {
-        lose(request);
+    execute_request(request);
+    request->stage = STAGE_TO_TRACKER;
+    timeline_set(&world->timeline, &request->event, now(request->link) + world_delay_us(world, request->link->tracker));
+    if (world_loses_message(world)) {
+        lose_request(request);
     }
 }
 
 /* The reply that was lost: an append is repeated with the same expected head, or left in doubt. */
-static void give_up(struct request *request)
+static void retry_or_fail(struct request *request)
 {
     struct world *world = request->link->world;
     if (request->kind == REQUEST_APPEND && !request->unsent && ++request->tries < TRIES_MAX &&
-        dice_mille(&world->dice, 600)) {
-        send_again(request, world_delay_us(world, request->link->replica));
+        dice_per_mille(&world->dice, 600)) {
+        send_again(request, world_delay_us(world, request->link->tracker));
         return;
     }
-    end(request, false);
+    finish_request(request, false);
 }
 
 static void run_request(struct event *event)
 {
     struct request *request = (struct request *)(void *)event;
-    struct link *link = request->link;
-    if (request->stage != STAGE_AWAY && link->stopped_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_us);
-    } else if (request->stage == STAGE_AWAY) {
-        arrive(request);
+    struct store_link *link = request->link;
+    if (request->stage != STAGE_TO_STORE && link->stopped_until_us > now(link)) {
+        timeline_set(&link->world->timeline, event, link->stopped_until_us);
+    } else if (request->stage == STAGE_TO_STORE) {
+        arrive_at_store(request);
     } else if (request->stage == STAGE_LOST) {
-        give_up(request);
+        retry_or_fail(request);
     } else if (link->cut) {
-        lose(request);
+        lose_request(request);
     } else if (request->answer.out_of_turn) {
         send_again(request, request->answer.turn_left_us + dice_between(&link->world->dice, 0, 1000));
     } else {
-        end(request, true);
+        finish_request(request, true);
     }
 }
 
@@ -408,7 +411,7 @@ static void drop_request(struct event *event)
     QVT_ASSERT(event == NULL);
 }
 
-static struct request *make_request(struct link *link, struct link_log *log, enum request_kind kind, void *data)
+static struct request *make_request(struct store_link *link, struct link_log *log, enum request_kind kind, void *data)
 {
     struct request *request = allocate(1, sizeof *request);
     request->event = (struct event){.index = EVENT_NONE, .run = run_request, .drop = drop_request};
@@ -420,54 +423,55 @@ static struct request *make_request(struct link *link, struct link_log *log, enu
     return request;
 }
 
-static void submit(struct request *request)
+static void send_request(struct request *request)
 {
-    struct link *link = request->link;
+    struct store_link *link = request->link;
     if (link->dead) {
-        end(request, false);
+        finish_request(request, false);
         return;
     }
-    list_push_back(request->log != NULL ? &request->log->requests : &link->unrelated, &request->in_log);
-    timeline_set(&link->world->timeline, &request->event, now(link) + world_delay_us(link->world, link->replica));
+    list_push_back(request->log != NULL ? &request->log->requests : &link->list_requests, &request->in_log);
+    timeline_set(&link->world->timeline, &request->event, now(link) + world_delay_us(link->world, link->tracker));
 }
 
 /* ---- news and ticks ---- */
 
-static void hear(struct link_log *log)
+static void schedule_notification(struct link_log *log)
 {
-    struct link *link = log->link;
-    if (log->loaded && !log->appending && log->news.index == EVENT_NONE) {
-        timeline_set(&link->world->timeline, &log->news, now(link) + world_delay_us(link->world, link->replica));
+    struct store_link *link = log->link;
+    if (log->loaded && !log->appending && log->notification.index == EVENT_NONE) {
+        timeline_set(&link->world->timeline, &log->notification,
+                     now(link) + world_delay_us(link->world, link->tracker));
     }
 }
 
-void link_news(struct link *link)
+void store_link_notify(struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
-        hear(LIST_ENTRY(node, struct link_log, in_link));
+        schedule_notification(LIST_ENTRY(node, struct link_log, in_link));
     }
 }
 
 /* What does not follow from what was told makes the replica load again. */
-static size_t read_news(const struct link_log *log, struct change ***changes)
+static size_t read_new_changes(const struct link_log *log, struct change ***changes)
 {
-    const struct truth *truth = &server_of(log->link)->primary;
-    size_t count = server_changes_after(server_of(log->link), &log->heard, changes);
-    if (count == 0 && truth->history.count > 0 && !position_equal(&truth->head, &log->heard)) {
+    const struct store_node *node = &store_of(log->link)->primary;
+    size_t count = store_model_changes_after(store_of(log->link), &log->delivered, changes);
+    if (count == 0 && node->history.count > 0 && !position_equal(&node->head, &log->delivered)) {
         free(*changes);
         *changes = allocate(1, sizeof(struct change *));
-        (*changes)[0] = change_ref(history_at(&truth->history, truth->head.revision));
+        (*changes)[0] = change_ref(history_at(&node->history, node->head.revision));
         count = 1;
     }
     return count;
 }
 
-static void tell_news(struct link_log *log)
+static void deliver_new_changes(struct link_log *log)
 {
     struct change **changes = NULL;
-    size_t count = read_news(log, &changes);
+    size_t count = read_new_changes(log, &changes);
     if (count > 0) {
-        log->heard = changes[count - 1]->position;
+        log->delivered = changes[count - 1]->position;
         store_log_set_turn(&log->base, 0);
         lease_views_apply_changes(&log->views, changes, count, wall_us(log->link));
         log->base.on_changes(log->base.on_changes_data, changes, count);
@@ -478,49 +482,49 @@ static void tell_news(struct link_log *log)
     free(changes);
 }
 
-static void run_news(struct event *event)
+static void run_notification(struct event *event)
 {
-    struct link_log *log = (struct link_log *)(void *)((char *)event - offsetof(struct link_log, news));
-    struct link *link = log->link;
+    struct link_log *log = (struct link_log *)(void *)((char *)event - offsetof(struct link_log, notification));
+    struct store_link *link = log->link;
     if (log->appending || !log->loaded) {
         return;
     }
-    if (link->stopped_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_us);
-    } else if (link->cut || !server_of(link)->up) {
+    if (link->stopped_until_us > now(link)) {
+        timeline_set(&link->world->timeline, event, link->stopped_until_us);
+    } else if (link->cut || !store_of(link)->up) {
         timeline_set(&link->world->timeline, event, now(link) + dice_between(&link->world->dice, 50000, 300000));
     } else {
-        tell_news(log);
+        deliver_new_changes(log);
     }
 }
 
 /* The leases that another replica may have renewed. */
-static void look(struct link_log *log)
+static void refresh_lease_ends(struct link_log *log)
 {
-    uint64_t due[SERVER_LEASES];
-    size_t count = lease_views_pick_due(&log->views, wall_us(log->link), LOOK_AGAIN_US, due, SERVER_LEASES);
+    uint64_t due[STORE_MODEL_LEASES];
+    size_t count = lease_views_pick_due(&log->views, wall_us(log->link), LEASE_REFRESH_US, due, STORE_MODEL_LEASES);
     if (count == 0) {
         return;
     }
-    struct request *request = make_request(log->link, log, REQUEST_LOOK, NULL);
-    request->head = log->heard;
+    struct request *request = make_request(log->link, log, REQUEST_LEASE_ENDS, NULL);
+    request->head = log->delivered;
     request->leases = allocate(count, sizeof *request->leases);
     request->count = count;
     for (size_t i = 0; i < count; i++) {
         request->leases[i] = (struct store_lease){due[i], lease_views_ttl_ms(&log->views, due[i])};
     }
-    submit(request);
+    send_request(request);
 }
 
 static void run_tick(struct event *event)
 {
     struct link_log *log = (struct link_log *)(void *)((char *)event - offsetof(struct link_log, tick));
-    struct link *link = log->link;
-    if (link->stopped_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_us);
+    struct store_link *link = log->link;
+    if (link->stopped_until_us > now(link)) {
+        timeline_set(&link->world->timeline, event, link->stopped_until_us);
         return;
     }
-    submit(make_request(link, log, REQUEST_TICK, NULL));
+    send_request(make_request(link, log, REQUEST_TICK, NULL));
     timeline_set(&link->world->timeline, event, now(link) + TICK_US);
 }
 
@@ -534,19 +538,19 @@ static void close_store(struct store *base, void (*on_closed)(void *data), void 
 
 static void list_clusters(struct store *base, store_on_list on_list, void *data)
 {
-    struct request *request = make_request((struct link *)(void *)base, NULL, REQUEST_LIST, data);
+    struct request *request = make_request((struct store_link *)(void *)base, NULL, REQUEST_LIST, data);
     request->on_list = on_list;
-    submit(request);
+    send_request(request);
 }
 
 static qvt_status open_log(struct store *base, const char *name, struct store_log **out)
 {
-    struct link *link = (struct link *)(void *)base;
+    struct store_link *link = (struct store_link *)(void *)base;
     struct link_log *log = allocate(1, sizeof *log);
     QVT_ASSERT(strcmp(name, "default") == 0);
     log->base.store = base;
     log->link = link;
-    log->news = (struct event){.index = EVENT_NONE, .run = run_news};
+    log->notification = (struct event){.index = EVENT_NONE, .run = run_notification};
     log->tick = (struct event){.index = EVENT_NONE, .run = run_tick};
     list_init(&log->requests);
     list_push_back(&link->logs, &log->in_link);
@@ -564,65 +568,66 @@ static void close_log(struct store_log *base)
         QVT_ASSERT(request->kind >= REQUEST_RENEW);
         free_request(request);
     }
-    timeline_remove(&log->link->world->timeline, &log->news);
+    timeline_remove(&log->link->world->timeline, &log->notification);
     timeline_remove(&log->link->world->timeline, &log->tick);
     list_remove(&log->in_link);
     lease_views_deinit(&log->views);
     free(log);
 }
 
-static void load(struct store_log *base, store_on_load on_load, void *data)
+static void load_log(struct store_log *base, store_on_load on_load, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_LOAD, data);
     request->on_load = on_load;
-    submit(request);
+    send_request(request);
 }
 
-static void append(struct store_log *base, const struct store_append *append, store_on_append on_append, void *data)
+static void append_changes(struct store_log *base, const struct store_append *append, store_on_append on_append,
+                           void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_APPEND, data);
     QVT_ASSERT(!request->log->appending);
     request->log->appending = true;
     request->on_append = on_append;
     request->append = append;
-    submit(request);
+    send_request(request);
 }
 
-static void head(struct store_log *base, store_on_head on_head, void *data)
+static void read_head(struct store_log *base, store_on_head on_head, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_HEAD, data);
     request->on_head = on_head;
-    submit(request);
+    send_request(request);
 }
 
-static void renew(struct store_log *base, const struct store_lease *lease, store_on_renew on_renew, void *data)
+static void renew_lease(struct store_log *base, const struct store_lease *lease, store_on_renew on_renew, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_RENEW, data);
     request->on_renew = on_renew;
     request->leases = allocate(1, sizeof *lease);
     request->leases[0] = *lease;
     request->count = 1;
-    submit(request);
+    send_request(request);
 }
 
-static void drop(struct store_log *base, const uint64_t *incarnations, size_t count)
+static void drop_leases(struct store_log *base, const uint64_t *incarnations, size_t count)
 {
     struct link_log *log = (struct link_log *)(void *)base;
     struct request *request = make_request(log->link, log, REQUEST_DROP, NULL);
-    QVT_ASSERT(count <= SERVER_LEASES);
-    request->head = log->heard;
+    QVT_ASSERT(count <= STORE_MODEL_LEASES);
+    request->head = log->delivered;
     memcpy(request->lapsed, incarnations, count * sizeof *incarnations);
     request->count = count;
-    submit(request);
+    send_request(request);
 }
 
-static void lapsed(struct store_log *base, size_t max, store_on_lapsed on_lapsed, void *data)
+static void list_lapsed(struct store_log *base, size_t max, store_on_lapsed on_lapsed, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_LAPSED, data);
     request->on_lapsed = on_lapsed;
-    request->max = max < SERVER_LEASES ? max : SERVER_LEASES;
+    request->max = max < STORE_MODEL_LEASES ? max : STORE_MODEL_LEASES;
     request->log->polled_us = monotonic_us(request->link);
-    submit(request);
+    send_request(request);
 }
 
 static int64_t next_lapse_us(const struct store_log *base)
@@ -641,59 +646,59 @@ static size_t count_leases(const struct store_log *base)
     return ((const struct link_log *)(const void *)base)->views.table.count;
 }
 
-static void reset(struct store_log *base, const struct position *seen, const char *store_id, store_on_head on_head,
-                  void *data)
+static void change_store_id(struct store_log *base, const struct position *seen, const char *store_id,
+                            store_on_head on_head, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_RESET, data);
     request->on_head = on_head;
     request->head = *seen;
     memcpy(request->store_id, store_id, sizeof request->store_id);
-    submit(request);
+    send_request(request);
 }
 
-static void forget(struct store_log *base, const struct position *seen, store_on_head on_head, void *data)
+static void delete_cluster(struct store_log *base, const struct position *seen, store_on_head on_head, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_FORGET, data);
     request->on_head = on_head;
     request->head = *seen;
-    submit(request);
+    send_request(request);
 }
 
 /* What trackers tell each other beside the log takes no time here, and nothing depends on how old it is. */
-static qvt_status publish(struct store_log *base, const char *replica, const char *key, qvt_slice value,
-                          uint32_t ttl_ms)
+static qvt_status publish_value(struct store_log *base, const char *tracker, const char *key, qvt_slice value,
+                                uint32_t ttl_ms)
 {
-    struct link *link = link_of(base);
-    struct server *server = server_of(link);
-    return link->dead || !server->up ? QVT_UNAVAILABLE
-                                     : published_publish(&server->published, replica, key, value, ttl_ms, now(link));
+    struct store_link *link = link_of(base);
+    struct store_model *store = store_of(link);
+    return link->dead || !store->up ? QVT_UNAVAILABLE
+                                    : published_publish(&store->published, tracker, key, value, ttl_ms, now(link));
 }
 
-static void collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
+static void collect_values(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
 {
-    struct link *link = link_of(base);
-    struct server *server = server_of(link);
-    if (link->dead || !server->up) {
+    struct store_link *link = link_of(base);
+    struct store_model *store = store_of(link);
+    if (link->dead || !store->up) {
         on_collect(data, QVT_UNAVAILABLE, NULL, 0);
     } else {
-        published_collect(&server->published, key, now(link), on_collect, data);
+        published_collect(&store->published, key, now(link), on_collect, data);
     }
 }
 
 static const struct store_lease_ops lease_ops = {
-    .renew = renew,
-    .drop = drop,
-    .lapsed = lapsed,
+    .renew = renew_lease,
+    .drop = drop_leases,
+    .lapsed = list_lapsed,
     .next_lapse_us = next_lapse_us,
     .remaining_ms = lease_remaining_ms,
     .count = count_leases,
 };
 
 /* As Redis with its mark, but at once. */
-static void began(struct store_log *base, store_on_began on_began, void *data)
+static void report_intact_since(struct store_log *base, store_on_began on_began, void *data)
 {
-    const struct link *link = link_of(base);
-    int64_t lost_us = link->world->server.lost_us + link->boot_us;
+    const struct store_link *link = link_of(base);
+    int64_t lost_us = link->world->store.lost_us + link->monotonic_offset_us;
     on_began(data, lost_us > link->base.began_us ? lost_us : link->base.began_us);
 }
 
@@ -702,33 +707,33 @@ static const struct store_ops link_ops = {
     .list = list_clusters,
     .open_log = open_log,
     .close_log = close_log,
-    .load = load,
-    .append = append,
-    .head = head,
-    .began = began,
-    .reset = reset,
-    .forget = forget,
-    .publish = publish,
-    .collect = collect,
+    .load = load_log,
+    .append = append_changes,
+    .head = read_head,
+    .began = report_intact_since,
+    .reset = change_store_id,
+    .forget = delete_cluster,
+    .publish = publish_value,
+    .collect = collect_values,
     .leases = &lease_ops,
 };
 
-void link_reconnect(struct link *link)
+void store_link_reconnect(struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
         LIST_ENTRY(node, struct link_log, in_link)->base.connected_us = monotonic_us(link);
     }
 }
 
-void link_init(struct link *link, struct world *world, unsigned replica)
+void store_link_init(struct store_link *link, struct world *world, unsigned tracker)
 {
-    *link = (struct link){.world = world, .replica = replica};
+    *link = (struct store_link){.world = world, .tracker = tracker};
     link->clock = (struct clock){wall_us, monotonic_us, link};
     link->base = (struct store){.ops = &link_ops, .clock = &link->clock, .shared = true};
-    link->boot_us = dice_between(&world->dice, INT64_C(1000000), INT64_C(1000000000));
+    link->monotonic_offset_us = dice_between(&world->dice, INT64_C(1000000), INT64_C(1000000000));
     link->base.began_us = monotonic_us(link);
-    link->offset_us = world->server.clock_us + dice_between(&world->dice, -200000, 200000);
-    list_init(&link->unrelated);
+    link->offset_us = world->store.clock_offset_us + dice_between(&world->dice, -200000, 200000);
+    list_init(&link->list_requests);
     list_init(&link->logs);
 }
 
@@ -737,18 +742,18 @@ static void fail_first(struct list *requests)
     struct request *request = LIST_ENTRY(requests->next, struct request, in_log);
     timeline_remove(&request->link->world->timeline, &request->event);
     request->stage = STAGE_LOST;
-    end(request, false);
+    finish_request(request, false);
 }
 
-void link_die(struct link *link)
+void store_link_kill(struct store_link *link)
 {
     link->dead = true;
-    while (!list_is_empty(&link->unrelated)) {
-        fail_first(&link->unrelated);
+    while (!list_is_empty(&link->list_requests)) {
+        fail_first(&link->list_requests);
     }
 }
 
-static struct link_log *first_waiting(const struct link *link)
+static struct link_log *first_waiting(const struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
         struct link_log *log = LIST_ENTRY(node, struct link_log, in_link);
@@ -759,7 +764,7 @@ static struct link_log *first_waiting(const struct link *link)
     return NULL;
 }
 
-void link_fail_all(struct link *link)
+void store_link_fail_all(struct store_link *link)
 {
     for (struct link_log *log = first_waiting(link); log != NULL; log = first_waiting(link)) {
         fail_first(&log->requests);

@@ -6,12 +6,12 @@
 #include "base/check.h"
 
 /* One write of the script, as the standby gets it. */
-struct deed {
+struct store_write {
     struct list link;
     int64_t due_us; /* of the timeline */
     struct change **changes;
     size_t change_count;
-    struct server_lease *leases; /* granted or renewed */
+    struct model_lease *leases; /* granted or renewed */
     size_t lease_count;
     uint64_t *ends;
     size_t end_count;
@@ -21,151 +21,151 @@ struct deed {
 
 /* ---- what one Redis has ---- */
 
-static size_t find_record(const struct truth *truth, uint32_t kind, qvt_slice key)
+static size_t find_record(const struct store_node *node, uint32_t kind, qvt_slice key)
 {
     size_t i = 0;
-    while (i < truth->record_count &&
-           (image_kind(truth->records[i]) != kind || !qvt_slice_equal(image_key(truth->records[i]), key))) {
+    while (i < node->record_count &&
+           (image_kind(node->records[i]) != kind || !qvt_slice_equal(image_key(node->records[i]), key))) {
         i++;
     }
     return i;
 }
 
-static void remove_record(struct truth *truth, uint32_t kind, qvt_slice key)
+static void remove_record(struct store_node *node, uint32_t kind, qvt_slice key)
 {
-    size_t i = find_record(truth, kind, key);
-    if (i < truth->record_count) {
-        image_unref(truth->records[i]);
-        truth->records[i] = truth->records[--truth->record_count];
+    size_t i = find_record(node, kind, key);
+    if (i < node->record_count) {
+        image_unref(node->records[i]);
+        node->records[i] = node->records[--node->record_count];
     }
 }
 
-static void put_record(struct truth *truth, struct image *image)
+static void put_record(struct store_node *node, struct image *image)
 {
     image_ref(image);
-    remove_record(truth, image_kind(image), image_key(image));
-    QVT_ASSERT(truth->record_count < SERVER_RECORDS);
-    truth->records[truth->record_count++] = image;
+    remove_record(node, image_kind(image), image_key(image));
+    QVT_ASSERT(node->record_count < STORE_MODEL_RECORDS);
+    node->records[node->record_count++] = image;
 }
 
-static struct server_lease *find_lease(struct truth *truth, uint64_t incarnation)
+static struct model_lease *find_lease(struct store_node *node, uint64_t incarnation)
 {
-    for (size_t i = 0; i < truth->lease_count; i++) {
-        if (truth->leases[i].incarnation == incarnation) {
-            return &truth->leases[i];
+    for (size_t i = 0; i < node->lease_count; i++) {
+        if (node->leases[i].incarnation == incarnation) {
+            return &node->leases[i];
         }
     }
     return NULL;
 }
 
-static void set_lease(struct truth *truth, const struct server_lease *lease, bool grant)
+static void set_lease(struct store_node *node, const struct model_lease *lease, bool grant)
 {
-    struct server_lease *found = find_lease(truth, lease->incarnation);
+    struct model_lease *found = find_lease(node, lease->incarnation);
     if (found == NULL && grant) {
-        QVT_ASSERT(truth->lease_count < SERVER_LEASES);
-        found = &truth->leases[truth->lease_count++];
+        QVT_ASSERT(node->lease_count < STORE_MODEL_LEASES);
+        found = &node->leases[node->lease_count++];
     }
     if (found != NULL) {
         *found = *lease;
     }
 }
 
-static void end_lease(struct truth *truth, uint64_t incarnation)
+static void end_lease(struct store_node *node, uint64_t incarnation)
 {
-    struct server_lease *found = find_lease(truth, incarnation);
+    struct model_lease *found = find_lease(node, incarnation);
     if (found != NULL) {
-        *found = truth->leases[--truth->lease_count];
+        *found = node->leases[--node->lease_count];
     }
 }
 
-static void make_change(struct truth *truth, struct change *change)
+static void apply_change(struct store_node *node, struct change *change)
 {
     for (size_t k = 0; k < change->put_count; k++) {
-        put_record(truth, change->puts[k]);
+        put_record(node, change->puts[k]);
     }
     for (size_t k = 0; k < change->delete_count; k++) {
-        remove_record(truth, change->deletes[k].kind, change->deletes[k].key);
+        remove_record(node, change->deletes[k].kind, change->deletes[k].key);
     }
-    qvt_status status = history_reserve(&truth->history, 1);
+    qvt_status status = history_reserve(&node->history, 1);
     QVT_ASSERT(status == QVT_OK);
-    history_push(&truth->history, change, HISTORY_UNDATED);
-    truth->head = change->position;
+    history_push(&node->history, change, HISTORY_UNDATED);
+    node->head = change->position;
 }
 
 /* witness: told of each change before it is made; NULL: nobody. */
-static void do_deed(struct truth *truth, const struct deed *deed, const struct server *witness)
+static void apply_write(struct store_node *node, const struct store_write *write, const struct store_model *observed)
 {
-    for (size_t i = 0; i < deed->change_count; i++) {
-        if (witness != NULL && !witness->on_append(witness->data, deed->changes[i])) {
+    for (size_t i = 0; i < write->change_count; i++) {
+        if (observed != NULL && !observed->on_append(observed->data, write->changes[i])) {
             return;
         }
-        make_change(truth, deed->changes[i]);
+        apply_change(node, write->changes[i]);
     }
-    if (deed->change_count > 0) {
-        history_drop_below(&truth->history, deed->keep_from);
+    if (write->change_count > 0) {
+        history_drop_below(&node->history, write->keep_from);
     }
-    for (size_t i = 0; i < deed->lease_count; i++) {
-        set_lease(truth, &deed->leases[i], deed->grants);
+    for (size_t i = 0; i < write->lease_count; i++) {
+        set_lease(node, &write->leases[i], write->grants);
     }
-    for (size_t i = 0; i < deed->end_count; i++) {
-        end_lease(truth, deed->ends[i]);
+    for (size_t i = 0; i < write->end_count; i++) {
+        end_lease(node, write->ends[i]);
     }
 }
 
-static void clear_truth(struct truth *truth)
+static void clear_node(struct store_node *node)
 {
-    for (size_t i = 0; i < truth->record_count; i++) {
-        image_unref(truth->records[i]);
+    for (size_t i = 0; i < node->record_count; i++) {
+        image_unref(node->records[i]);
     }
-    for (size_t i = 0; i < truth->closed_count; i++) {
-        change_unref(truth->closed[i]);
+    for (size_t i = 0; i < node->closed_count; i++) {
+        change_unref(node->closed[i]);
     }
-    free(truth->closed);
-    history_deinit(&truth->history);
-    *truth = (struct truth){.record_count = 0};
+    free(node->closed);
+    history_deinit(&node->history);
+    *node = (struct store_node){.record_count = 0};
 }
 
 /* ---- the standby ---- */
 
-static void free_deed(struct deed *deed)
+static void free_write(struct store_write *write)
 {
-    for (size_t i = 0; i < deed->change_count; i++) {
-        change_unref(deed->changes[i]);
+    for (size_t i = 0; i < write->change_count; i++) {
+        change_unref(write->changes[i]);
     }
-    free(deed->changes);
-    free(deed->leases);
-    free(deed->ends);
-    free(deed);
+    free(write->changes);
+    free(write->leases);
+    free(write->ends);
+    free(write);
 }
 
-static void catch_up(struct server *server, int64_t timeline_us)
+static void replicate_due_writes(struct store_model *store, int64_t timeline_us)
 {
-    while (!list_is_empty(&server->behind)) {
-        struct deed *deed = LIST_ENTRY(server->behind.next, struct deed, link);
-        if (deed->due_us > timeline_us) {
+    while (!list_is_empty(&store->unreplicated)) {
+        struct store_write *write = LIST_ENTRY(store->unreplicated.next, struct store_write, link);
+        if (write->due_us > timeline_us) {
             break;
         }
-        do_deed(&server->standby, deed, NULL);
-        list_remove(&deed->link);
-        free_deed(deed);
+        apply_write(&store->standby, write, NULL);
+        list_remove(&write->link);
+        free_write(write);
     }
 }
 
-static void forget_behind(struct server *server)
+static void drop_unreplicated(struct store_model *store)
 {
-    while (!list_is_empty(&server->behind)) {
-        struct deed *deed = LIST_ENTRY(server->behind.next, struct deed, link);
-        list_remove(&deed->link);
-        free_deed(deed);
+    while (!list_is_empty(&store->unreplicated)) {
+        struct store_write *write = LIST_ENTRY(store->unreplicated.next, struct store_write, link);
+        list_remove(&write->link);
+        free_write(write);
     }
 }
 
-static void write(struct server *server, struct deed *deed, int64_t timeline_us)
+static void commit_write(struct store_model *store, struct store_write *write, int64_t timeline_us)
 {
-    do_deed(&server->primary, deed, server);
-    deed->due_us = timeline_us + server->lag_us;
-    list_push_back(&server->behind, &deed->link);
-    catch_up(server, timeline_us);
+    apply_write(&store->primary, write, store);
+    write->due_us = timeline_us + store->lag_us;
+    list_push_back(&store->unreplicated, &write->link);
+    replicate_due_writes(store, timeline_us);
 }
 
 static void *allocate(size_t count, size_t size)
@@ -177,87 +177,87 @@ static void *allocate(size_t count, size_t size)
 
 /* ---- the script ---- */
 
-void server_init(struct server *server)
+void store_model_init(struct store_model *store)
 {
-    memset(server, 0, sizeof *server);
-    list_init(&server->behind);
-    published_init(&server->published);
-    server->up = true;
+    memset(store, 0, sizeof *store);
+    list_init(&store->unreplicated);
+    published_init(&store->published);
+    store->up = true;
 }
 
-void server_deinit(struct server *server)
+void store_model_deinit(struct store_model *store)
 {
-    forget_behind(server);
-    published_deinit(&server->published);
-    clear_truth(&server->primary);
-    clear_truth(&server->standby);
+    drop_unreplicated(store);
+    published_deinit(&store->published);
+    clear_node(&store->primary);
+    clear_node(&store->standby);
 }
 
-int64_t server_now_us(const struct server *server, int64_t timeline_us)
+int64_t store_model_now_us(const struct store_model *store, int64_t timeline_us)
 {
-    return timeline_us + server->clock_us;
+    return timeline_us + store->clock_offset_us;
 }
 
-static void renew_all(struct truth *truth, int64_t now_us)
+static void renew_all(struct store_node *node, int64_t now_us)
 {
-    for (size_t i = 0; i < truth->lease_count; i++) {
-        truth->leases[i].end_us = now_us + (int64_t)truth->leases[i].ttl_ms * 1000;
+    for (size_t i = 0; i < node->lease_count; i++) {
+        node->leases[i].end_us = now_us + (int64_t)node->leases[i].ttl_ms * 1000;
     }
 }
 
-void server_tick(struct server *server, int64_t now_us)
+void store_model_tick(struct store_model *store, int64_t now_us)
 {
-    struct truth *truth = &server->primary;
-    int64_t gap_us = now_us - truth->tick_us;
-    if (truth->tick_us != 0 && (gap_us < 0 || gap_us > SERVER_TICK_GAP_US)) {
-        renew_all(truth, now_us);
-        renew_all(&server->standby, now_us);
+    struct store_node *node = &store->primary;
+    int64_t gap_us = now_us - node->tick_us;
+    if (node->tick_us != 0 && (gap_us < 0 || gap_us > STORE_MODEL_TICK_GAP_US)) {
+        renew_all(node, now_us);
+        renew_all(&store->standby, now_us);
     }
-    server->stepped = false;
-    truth->tick_us = now_us;
-    server->standby.tick_us = now_us;
+    store->stepped = false;
+    node->tick_us = now_us;
+    store->standby.tick_us = now_us;
 }
 
-size_t server_changes_after(const struct server *server, const struct position *position, struct change ***out)
+size_t store_model_changes_after(const struct store_model *store, const struct position *position, struct change ***out)
 {
-    const struct truth *truth = &server->primary;
-    const struct change *next = history_at(&truth->history, position->revision + 1);
+    const struct store_node *node = &store->primary;
+    const struct change *next = history_at(&node->history, position->revision + 1);
     *out = NULL;
     if (next == NULL || next->previous_token != position->token ||
-        (position->revision > 0 && strcmp(position->store_id, truth->head.store_id) != 0)) {
+        (position->revision > 0 && strcmp(position->store_id, node->head.store_id) != 0)) {
         return 0;
     }
-    size_t count = (size_t)(truth->head.revision - position->revision);
+    size_t count = (size_t)(node->head.revision - position->revision);
     *out = allocate(count, sizeof(struct change *));
     for (size_t i = 0; i < count; i++) {
-        (*out)[i] = change_ref(history_at(&truth->history, position->revision + 1 + i));
+        (*out)[i] = change_ref(history_at(&node->history, position->revision + 1 + i));
     }
     return count;
 }
 
 /* As in the script, a turn ends if the clock steps back. */
-static bool turn_lasts(const struct server_turn *turn, int64_t now_us)
+static bool turn_lasts(const struct append_turn *turn, int64_t now_us)
 {
-    return turn->losses > 0 && now_us < turn->until_us && turn->until_us <= now_us + SERVER_TURN_US;
+    return turn->conflicts > 0 && now_us < turn->until_us && turn->until_us <= now_us + STORE_MODEL_TURN_US;
 }
 
-static bool is_anothers_turn(const struct server *server, unsigned replica, int64_t now_us)
+static bool is_turn_of_other_tracker(const struct store_model *store, unsigned tracker, int64_t now_us)
 {
-    return turn_lasts(&server->turn, now_us) && server->turn.replica != replica;
+    return turn_lasts(&store->turn, now_us) && store->turn.tracker != tracker;
 }
 
-static void note_loss(struct server *server, unsigned replica, unsigned losses, int64_t now_us)
+static void note_conflict(struct store_model *store, unsigned tracker, unsigned conflicts, int64_t now_us)
 {
-    struct server_turn *turn = &server->turn;
-    if (!turn_lasts(turn, now_us) || turn->replica == replica || losses > turn->losses) {
-        *turn = (struct server_turn){replica, losses, now_us + SERVER_TURN_US};
+    struct append_turn *turn = &store->turn;
+    if (!turn_lasts(turn, now_us) || turn->tracker == tracker || conflicts > turn->conflicts) {
+        *turn = (struct append_turn){tracker, conflicts, now_us + STORE_MODEL_TURN_US};
     }
 }
 
-static bool is_lapsed(struct truth *truth, const struct store_append *append, int64_t now_us)
+static bool have_leases_lapsed(struct store_node *node, const struct store_append *append, int64_t now_us)
 {
     for (size_t i = 0; i < append->lapsed_count; i++) {
-        const struct server_lease *lease = find_lease(truth, append->lapsed[i]);
+        const struct model_lease *lease = find_lease(node, append->lapsed[i]);
         if (lease != NULL && lease->end_us > now_us) {
             return false;
         }
@@ -265,143 +265,144 @@ static bool is_lapsed(struct truth *truth, const struct store_append *append, in
     return true;
 }
 
-static struct deed *make_deed(const struct store_append *append, int64_t now_us)
+static struct store_write *make_write(const struct store_append *append, int64_t now_us)
 {
-    struct deed *deed = allocate(1, sizeof *deed);
-    deed->changes = allocate(append->change_count, sizeof(struct change *));
-    deed->leases = allocate(append->grant_count, sizeof *deed->leases);
-    deed->ends = allocate(append->end_count, sizeof *deed->ends);
+    struct store_write *write = allocate(1, sizeof *write);
+    write->changes = allocate(append->change_count, sizeof(struct change *));
+    write->leases = allocate(append->grant_count, sizeof *write->leases);
+    write->ends = allocate(append->end_count, sizeof *write->ends);
     for (size_t i = 0; i < append->change_count; i++) {
-        deed->changes[deed->change_count++] = change_ref(append->changes[i]);
+        write->changes[write->change_count++] = change_ref(append->changes[i]);
     }
     for (size_t i = 0; i < append->grant_count; i++) {
         const struct store_lease *lease = &append->grants[i];
-        deed->leases[deed->lease_count++] =
-            (struct server_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
+        write->leases[write->lease_count++] =
+            (struct model_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
     }
     for (size_t i = 0; i < append->end_count; i++) {
-        deed->ends[deed->end_count++] = append->ends[i];
+        write->ends[write->end_count++] = append->ends[i];
     }
-    deed->keep_from = append->keep_from;
-    deed->grants = true;
-    return deed;
+    write->keep_from = append->keep_from;
+    write->grants = true;
+    return write;
 }
 
-static bool is_own_retry(const struct store_append *append, const struct server_answer *answer)
+static bool is_own_retry(const struct store_append *append, const struct append_result *answer)
 {
     return answer->missed_count > 0 && answer->missed[0]->position.token == append->changes[0]->position.token;
 }
 
-static void refuse(struct server *server, const struct store_append *append, struct server_answer *answer)
+static void answer_conflict(struct store_model *store, const struct store_append *append, struct append_result *answer)
 {
     answer->outcome = STORE_CONFLICT;
-    answer->missed_count = server_changes_after(server, append->expected, &answer->missed);
+    answer->missed_count = store_model_changes_after(store, append->expected, &answer->missed);
     if (is_own_retry(append, answer)) {
         answer->outcome = STORE_APPENDED;
     }
 }
 
-void server_append(struct server *server, const struct store_append *append, unsigned replica, unsigned losses,
-                   int64_t now_us, int64_t timeline_us, struct server_answer *answer)
+void store_model_append(struct store_model *store, const struct store_append *append, unsigned tracker,
+                        unsigned conflicts, int64_t now_us, int64_t timeline_us, struct append_result *answer)
 {
-    *answer = (struct server_answer){.outcome = STORE_APPENDED};
-    server_tick(server, now_us);
-    if (!position_equal(append->expected, &server->primary.head)) {
-        note_loss(server, replica, losses + 1, now_us);
-        refuse(server, append, answer);
-        answer->turn_left_us = is_anothers_turn(server, replica, now_us) ? server->turn.until_us - now_us : 0;
+    *answer = (struct append_result){.outcome = STORE_APPENDED};
+    store_model_tick(store, now_us);
+    if (!position_equal(append->expected, &store->primary.head)) {
+        note_conflict(store, tracker, conflicts + 1, now_us);
+        answer_conflict(store, append, answer);
+        answer->turn_left_us = is_turn_of_other_tracker(store, tracker, now_us) ? store->turn.until_us - now_us : 0;
         return;
     }
-    if (is_anothers_turn(server, replica, now_us)) {
+    if (is_turn_of_other_tracker(store, tracker, now_us)) {
         answer->outcome = STORE_CONFLICT;
         answer->out_of_turn = true;
-        answer->turn_left_us = server->turn.until_us - now_us;
+        answer->turn_left_us = store->turn.until_us - now_us;
         return;
     }
-    if (!is_lapsed(&server->primary, append, now_us)) {
+    if (!have_leases_lapsed(&store->primary, append, now_us)) {
         answer->outcome = STORE_UNMET;
         return;
     }
-    server->turn.losses = 0;
-    write(server, make_deed(append, now_us), timeline_us);
-    server->on_changed(server->data);
+    store->turn.conflicts = 0;
+    commit_write(store, make_write(append, now_us), timeline_us);
+    store->on_changed(store->data);
 }
 
-uint32_t server_renew(struct server *server, const struct store_lease *lease, int64_t now_us, int64_t timeline_us)
+uint32_t store_model_renew_lease(struct store_model *store, const struct store_lease *lease, int64_t now_us,
+                                 int64_t timeline_us)
 {
-    if (find_lease(&server->primary, lease->incarnation) == NULL) {
+    if (find_lease(&store->primary, lease->incarnation) == NULL) {
         return 0;
     }
-    struct deed *deed = allocate(1, sizeof *deed);
-    deed->leases = allocate(1, sizeof *deed->leases);
-    deed->leases[deed->lease_count++] =
-        (struct server_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
-    write(server, deed, timeline_us);
+    struct store_write *write = allocate(1, sizeof *write);
+    write->leases = allocate(1, sizeof *write->leases);
+    write->leases[write->lease_count++] =
+        (struct model_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
+    commit_write(store, write, timeline_us);
     return lease->ttl_ms;
 }
 
-int64_t server_look(struct server *server, const struct position *seen, const struct store_lease *lease, int64_t now_us,
-                    int64_t timeline_us)
+int64_t store_model_read_lease_end(struct store_model *store, const struct position *seen,
+                                   const struct store_lease *lease, int64_t now_us, int64_t timeline_us)
 {
-    const struct server_lease *found = find_lease(&server->primary, lease->incarnation);
-    if (found == NULL && seen->revision > 0 && position_equal(seen, &server->primary.head)) {
-        struct deed *deed = allocate(1, sizeof *deed);
-        deed->grants = true;
-        deed->leases = allocate(1, sizeof *deed->leases);
-        deed->leases[deed->lease_count++] =
-            (struct server_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
-        write(server, deed, timeline_us);
-        found = find_lease(&server->primary, lease->incarnation);
+    const struct model_lease *found = find_lease(&store->primary, lease->incarnation);
+    if (found == NULL && seen->revision > 0 && position_equal(seen, &store->primary.head)) {
+        struct store_write *write = allocate(1, sizeof *write);
+        write->grants = true;
+        write->leases = allocate(1, sizeof *write->leases);
+        write->leases[write->lease_count++] =
+            (struct model_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
+        commit_write(store, write, timeline_us);
+        found = find_lease(&store->primary, lease->incarnation);
     }
     return found == NULL ? 0 : found->end_us;
 }
 
-void server_drop(struct server *server, const struct position *seen, const uint64_t *incarnations, size_t count,
-                 int64_t now_us, int64_t timeline_us)
+void store_model_drop_leases(struct store_model *store, const struct position *seen, const uint64_t *incarnations,
+                             size_t count, int64_t now_us, int64_t timeline_us)
 {
-    struct deed *deed = allocate(1, sizeof *deed);
-    deed->ends = allocate(count, sizeof *deed->ends);
+    struct store_write *write = allocate(1, sizeof *write);
+    write->ends = allocate(count, sizeof *write->ends);
     for (size_t i = 0; i < count; i++) {
-        const struct server_lease *lease = find_lease(&server->primary, incarnations[i]);
-        if (lease != NULL && (lease->end_us <= now_us || position_equal(seen, &server->primary.head))) {
-            deed->ends[deed->end_count++] = incarnations[i];
+        const struct model_lease *lease = find_lease(&store->primary, incarnations[i]);
+        if (lease != NULL && (lease->end_us <= now_us || position_equal(seen, &store->primary.head))) {
+            write->ends[write->end_count++] = incarnations[i];
         }
     }
-    write(server, deed, timeline_us);
+    commit_write(store, write, timeline_us);
 }
 
 static int compare_ends(const void *a, const void *b)
 {
-    int64_t left = ((const struct server_lease *)a)->end_us;
-    int64_t right = ((const struct server_lease *)b)->end_us;
+    int64_t left = ((const struct model_lease *)a)->end_us;
+    int64_t right = ((const struct model_lease *)b)->end_us;
     return left < right ? -1 : left > right;
 }
 
-size_t server_lapsed(struct server *server, int64_t now_us, uint64_t *out, size_t max)
+size_t store_model_list_lapsed(struct store_model *store, int64_t now_us, uint64_t *out, size_t max)
 {
-    struct truth *truth = &server->primary;
+    struct store_node *node = &store->primary;
     size_t count = 0;
-    qsort(truth->leases, truth->lease_count, sizeof truth->leases[0], compare_ends);
-    while (count < max && count < truth->lease_count && truth->leases[count].end_us <= now_us) {
-        out[count] = truth->leases[count].incarnation;
+    qsort(node->leases, node->lease_count, sizeof node->leases[0], compare_ends);
+    while (count < max && count < node->lease_count && node->leases[count].end_us <= now_us) {
+        out[count] = node->leases[count].incarnation;
         count++;
     }
     return count;
 }
 
-void server_fail_over(struct server *server, int64_t timeline_us)
+void store_model_fail_over(struct store_model *store, int64_t timeline_us)
 {
-    catch_up(server, timeline_us);
-    forget_behind(server);
+    replicate_due_writes(store, timeline_us);
+    drop_unreplicated(store);
     /* A standby that is so far behind lacks the last ticks too, so its leases begin anew. */
-    if (server->lag_us > SERVER_TICK_GAP_US && server->standby.tick_us != 0) {
-        server->standby.tick_us -= server->lag_us;
+    if (store->lag_us > STORE_MODEL_TICK_GAP_US && store->standby.tick_us != 0) {
+        store->standby.tick_us -= store->lag_us;
     }
-    struct truth old = server->primary;
-    server->primary = server->standby;
-    server->standby = (struct truth){.head = server->primary.head};
-    struct truth *copy = &server->standby;
-    const struct truth *from = &server->primary;
+    struct store_node old = store->primary;
+    store->primary = store->standby;
+    store->standby = (struct store_node){.head = store->primary.head};
+    struct store_node *copy = &store->standby;
+    const struct store_node *from = &store->primary;
     memcpy(copy, from, sizeof *copy);
     memset(&copy->history, 0, sizeof copy->history);
     copy->closed = allocate(from->closed_count, sizeof(struct change *));
@@ -416,66 +417,66 @@ void server_fail_over(struct server *server, int64_t timeline_us)
     for (size_t i = 0; i < from->history.count; i++) {
         history_push(&copy->history, history_at(&from->history, from->history.first_revision + i), HISTORY_UNDATED);
     }
-    clear_truth(&old);
-    server->turn.losses = 0;
-    server->on_changed(server->data);
+    clear_node(&old);
+    store->turn.conflicts = 0;
+    store->on_changed(store->data);
 }
 
-void server_empty(struct server *server)
+void store_model_empty(struct store_model *store)
 {
-    published_deinit(&server->published);
-    published_init(&server->published);
-    forget_behind(server);
-    clear_truth(&server->primary);
-    clear_truth(&server->standby);
-    server->turn.losses = 0;
-    server->on_changed(server->data);
+    published_deinit(&store->published);
+    published_init(&store->published);
+    drop_unreplicated(store);
+    clear_node(&store->primary);
+    clear_node(&store->standby);
+    store->turn.conflicts = 0;
+    store->on_changed(store->data);
 }
 
-static void rename_history(struct truth *truth, const char *store_id)
+static void close_history(struct store_node *node, const char *store_id)
 {
-    const struct history *history = &truth->history;
-    struct change **closed = allocate(truth->closed_count + history->count, sizeof(struct change *));
-    for (size_t i = 0; i < truth->closed_count; i++) {
-        closed[i] = truth->closed[i];
+    const struct history *history = &node->history;
+    struct change **closed = allocate(node->closed_count + history->count, sizeof(struct change *));
+    for (size_t i = 0; i < node->closed_count; i++) {
+        closed[i] = node->closed[i];
     }
     for (size_t i = 0; i < history->count; i++) {
-        closed[truth->closed_count + i] = change_ref(history_at(history, history->first_revision + i));
+        closed[node->closed_count + i] = change_ref(history_at(history, history->first_revision + i));
     }
-    free(truth->closed);
-    truth->closed = closed;
-    truth->closed_count += history->count;
-    memcpy(truth->head.store_id, store_id, sizeof truth->head.store_id);
-    history_deinit(&truth->history);
-    memset(&truth->history, 0, sizeof truth->history);
+    free(node->closed);
+    node->closed = closed;
+    node->closed_count += history->count;
+    memcpy(node->head.store_id, store_id, sizeof node->head.store_id);
+    history_deinit(&node->history);
+    memset(&node->history, 0, sizeof node->history);
 }
 
-void server_reset(struct server *server, const struct position *seen, const char *store_id)
+void store_model_change_id(struct store_model *store, const struct position *seen, const char *store_id)
 {
-    if (seen->revision == 0 || !position_equal(seen, &server->primary.head)) {
+    if (seen->revision == 0 || !position_equal(seen, &store->primary.head)) {
         return;
     }
     /* The standby has it at once: what it lacks is no part of this. */
-    catch_up(server, INT64_MAX);
-    rename_history(&server->primary, store_id);
-    rename_history(&server->standby, store_id);
-    server->on_reset(server->data);
-    server->on_changed(server->data);
+    replicate_due_writes(store, INT64_MAX);
+    close_history(&store->primary, store_id);
+    close_history(&store->standby, store_id);
+    store->on_new_store_id(store->data);
+    store->on_changed(store->data);
 }
 
-void server_forget(struct server *server, const struct position *seen)
+void store_model_delete_cluster(struct store_model *store, const struct position *seen)
 {
-    if (seen->revision > 0 && position_equal(seen, &server->primary.head)) {
-        forget_behind(server);
-        clear_truth(&server->primary);
-        clear_truth(&server->standby);
-        server->on_forgotten(server->data);
-        server->on_changed(server->data);
+    if (seen->revision > 0 && position_equal(seen, &store->primary.head)) {
+        drop_unreplicated(store);
+        clear_node(&store->primary);
+        clear_node(&store->standby);
+        store->on_cluster_deleted(store->data);
+        store->on_changed(store->data);
     }
 }
 
-struct image *server_record(const struct server *server, uint32_t kind, qvt_slice key)
+struct image *store_model_record(const struct store_model *store, uint32_t kind, qvt_slice key)
 {
-    size_t i = find_record(&server->primary, kind, key);
-    return i < server->primary.record_count ? server->primary.records[i] : NULL;
+    size_t i = find_record(&store->primary, kind, key);
+    return i < store->primary.record_count ? store->primary.records[i] : NULL;
 }

@@ -12,7 +12,7 @@
 
 enum {
     TURN_US = 250000,
-    CALL_US = 900000,
+    CALL_TIMEOUT_US = 900000,
     ACTORS = 10000,
     USUAL_MIN_READY = 2,
     SECOND_PODS_FROM = 1000,
@@ -36,17 +36,18 @@ const struct team *team_of(const struct world *world, qvt_slice service)
 
 const service_message *team_service(const struct team *team)
 {
-    const struct image *image = server_record(&team->world->server, RECORD_KIND_SERVICE, qvt_slice_text(team->service));
+    const struct image *image =
+        store_model_record(&team->world->store, RECORD_KIND_SERVICE, qvt_slice_text(team->service));
     return image == NULL ? NULL : image_message(image);
 }
 
 const rollout_message *team_rollout(const struct team *team)
 {
-    const struct truth *truth = &team->world->server.primary;
+    const struct store_node *node = &team->world->store.primary;
     const service_message *service = team_service(team);
-    for (size_t i = 0; service != NULL && service->rollout != 0 && i < truth->record_count; i++) {
+    for (size_t i = 0; service != NULL && service->rollout != 0 && i < node->record_count; i++) {
         const rollout_message *rollout =
-            image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT ? image_message(truth->records[i]) : NULL;
+            image_kind(node->records[i]) == RECORD_KIND_ROLLOUT ? image_message(node->records[i]) : NULL;
         if (rollout != NULL && rollout->number == service->rollout) {
             return rollout;
         }
@@ -57,7 +58,7 @@ const rollout_message *team_rollout(const struct team *team)
 const build_message *team_find_build(const service_message *service, unsigned build)
 {
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        if (ask_build_number(service->builds[i]->build_id) == build) {
+        if (build_number_of(service->builds[i]->build_id) == build) {
             return service->builds[i];
         }
     }
@@ -78,18 +79,18 @@ unsigned team_build_of(const struct team *team, const struct image *image)
     }
     const struct silo_build named = silo_view_build(silo);
     return qvt_slice_equal(named.service, qvt_slice_text(team->service))
-               ? ask_build_number((const char *)named.build_id.data)
+               ? build_number_of((const char *)named.build_id.data)
                : TEAM_BUILDS;
 }
 
 unsigned team_current(const service_message *service)
 {
-    return ask_build_number(service->builds[0]->build_id);
+    return build_number_of(service->builds[0]->build_id);
 }
 
 static unsigned target_of(const rollout_message *rollout)
 {
-    return ask_build_number(rollout->target_build->build_id);
+    return build_number_of(rollout->target_build->build_id);
 }
 
 /* Whether all pods have the team's last build, and that build is current. */
@@ -121,79 +122,79 @@ static void serve_calls(struct team *team)
     }
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         struct pod *pod = &deployment->pods[i];
-        if (pod_runs(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_us <= now(team)) {
+        if (pod_runs(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(team)) {
             pod_serve(pod, all > 0 ? slots[i] / all : 1.0 / deployment_running_all(deployment),
                       team->shows_flaw[pod->silo.minor] ? 0.5 : 0, false);
         }
     }
 }
 
-static void on_found(void *data, const struct ask *ask, const struct reply *reply)
+static void on_found(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct team *team = data;
     if (reply->status == QVT_OK) {
-        service_judge_found(&team->world->services, ask, reply);
+        service_judge_found(&team->world->services, args, reply);
     }
 }
 
 static void find_actor(struct team *team)
 {
-    struct ask ask = {.kind = ASK_FIND, .key = RELEASE_TYPE};
-    (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&team->world->dice, ACTORS));
-    call_new(team->world, world_any_tracker(team->world), &ask, TURN_US, on_found, team);
+    struct call_args args = {.kind = CALL_FIND, .key = RELEASE_TYPE};
+    (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&team->world->dice, ACTORS));
+    call_new(team->world, world_any_tracker(team->world), &args, TURN_US, on_found, team);
 }
 
 /* ---- what the team does ---- */
 
-static void on_end(void *data, const struct ask *ask, const struct reply *reply)
+static void on_end(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct team *team = data;
     team->call = NULL;
-    world_trace(team->world, "team of %s %d, action %d: %s %s", ask->key, ask->kind, ask->action,
+    world_trace(team->world, "team of %s %d, action %d: %s %s", args->key, args->kind, args->action,
                 qvt_status_text(reply->status), reply->reason);
 }
 
-static void send(struct team *team, struct ask ask)
+static void send_request(struct team *team, struct call_args args)
 {
-    ask.service = team->service;
-    (void)snprintf(ask.key, sizeof ask.key, "%s", team->service);
-    world_request_id(team->world, ask.request_id);
-    team->call = call_new(team->world, world_any_tracker(team->world), &ask, CALL_US, on_end, team);
+    args.service = team->service;
+    (void)snprintf(args.key, sizeof args.key, "%s", team->service);
+    world_request_id(team->world, args.request_id);
+    team->call = call_new(team->world, world_any_tracker(team->world), &args, CALL_TIMEOUT_US, on_end, team);
 }
 
-static struct ask ask_steps(const struct team *team, enum ask_kind kind)
+static struct call_args args_with_steps(const struct team *team, enum call_kind kind)
 {
-    static const uint32_t SHARES[UPGRADE_ASK_STEPS] = {500, 2500, 5000, 10000};
-    return (struct ask){.kind = kind,
-                        .port = USUAL_MIN_READY,
-                        .minor = team->deployment.minor,
-                        .step_ms = team->step_ms,
-                        .shares = SHARES,
-                        .rolls_back = team->rolls_back,
-                        .keeps_current = team->keeps_current};
+    static const uint32_t SHARES[UPGRADE_REQUEST_STEPS] = {500, 2500, 5000, 10000};
+    return (struct call_args){.kind = kind,
+                              .port = USUAL_MIN_READY,
+                              .minor = team->deployment.minor,
+                              .step_ms = team->step_ms,
+                              .shares = SHARES,
+                              .rolls_back = team->rolls_back,
+                              .keeps_current = team->keeps_current};
 }
 
 /* Without the etag, a resume that arrives late could accept a finding. */
-static void control(struct team *team, const rollout_message *rollout, int action)
+static void control_rollout(struct team *team, const rollout_message *rollout, int action)
 {
-    struct ask ask = {.kind = ASK_CONTROL_ROLLOUT, .action = action};
-    ask.is_careful = action == ACTION(ROLL_BACK) && dice_mille(&team->world->dice, 500);
-    (void)snprintf(ask.if_match, sizeof ask.if_match, "%s", action == ACTION(RESUME) ? rollout->etag : "");
-    send(team, ask);
+    struct call_args args = {.kind = CALL_CONTROL_ROLLOUT, .action = action};
+    args.is_careful = action == ACTION(ROLL_BACK) && dice_per_mille(&team->world->dice, 500);
+    (void)snprintf(args.if_match, sizeof args.if_match, "%s", action == ACTION(RESUME) ? rollout->etag : "");
+    send_request(team, args);
 }
 
 /* Rejects any build, or orders or withdraws a skip for the deployed build or the next one. */
 static void control_build(struct team *team)
 {
     struct dice *dice = &team->world->dice;
-    struct ask ask = {.kind = ASK_CONTROL_BUILD, .action = BUILD_ACTION_REJECT + (int)dice_roll(dice, 3)};
-    ask.is_careful = dice_mille(dice, 300);
-    ask.minor = ask.action == BUILD_ACTION_REJECT                     ? dice_roll(dice, team->builds)
-                : team->builds < TEAM_BUILDS && dice_mille(dice, 400) ? team->builds
-                                                                      : team->deployment.minor;
-    team->asked_to_reject[ask.minor] |= ask.action == BUILD_ACTION_REJECT;
-    team->asked_to_skip[ask.minor] |= ask.action == BUILD_ACTION_SKIP;
-    send(team, ask);
+    struct call_args args = {.kind = CALL_CONTROL_BUILD, .action = BUILD_ACTION_REJECT + (int)dice_roll(dice, 3)};
+    args.is_careful = dice_per_mille(dice, 300);
+    args.minor = args.action == BUILD_ACTION_REJECT                        ? dice_roll(dice, team->builds)
+                 : team->builds < TEAM_BUILDS && dice_per_mille(dice, 400) ? team->builds
+                                                                           : team->deployment.minor;
+    team->asked_to_reject[args.minor] |= args.action == BUILD_ACTION_REJECT;
+    team->asked_to_skip[args.minor] |= args.action == BUILD_ACTION_SKIP;
+    send_request(team, args);
 }
 
 void team_deploy(struct team *team, unsigned build)
@@ -219,10 +220,10 @@ static void drain_silo(struct team *team)
         return;
     }
 
-    struct ask ask = {.kind = ASK_DRAIN, .step_ms = DRAIN_MS};
-    memcpy(ask.key, pod->silo.id, sizeof ask.key);
-    world_request_id(team->world, ask.request_id);
-    team->call = call_new(team->world, world_any_tracker(team->world), &ask, CALL_US, on_end, team);
+    struct call_args args = {.kind = CALL_DRAIN, .step_ms = DRAIN_MS};
+    memcpy(args.key, pod->silo.id, sizeof args.key);
+    world_request_id(team->world, args.request_id);
+    team->call = call_new(team->world, world_any_tracker(team->world), &args, CALL_TIMEOUT_US, on_end, team);
 }
 
 static void deploy_new_build(struct team *team, uint32_t flawed_step)
@@ -232,28 +233,28 @@ static void deploy_new_build(struct team *team, uint32_t flawed_step)
     }
 
     const unsigned build = team->builds++;
-    team->flawed_steps[build] = team->world->has_senders ? TEAM_NEVER : flawed_step;
+    team->flawed_steps[build] = team->world->has_retrying_callers ? TEAM_NEVER : flawed_step;
     team->shows_flaw[build] = team->flawed_steps[build] == 0;
-    team->unreachable_steps[build] = team->world->has_senders ? flawed_step : TEAM_NEVER;
+    team->unreachable_steps[build] = team->world->has_retrying_callers ? flawed_step : TEAM_NEVER;
     team_deploy(team, build);
 }
 
 void team_deploy_bad_build(struct team *team)
 {
     struct dice *dice = &team->world->dice;
-    if (team->world->has_senders && dice_mille(dice, 300)) {
+    if (team->world->has_retrying_callers && dice_per_mille(dice, 300)) {
         deploy_new_build(team, 0);
     } else {
-        deploy_new_build(team, dice_roll(dice, UPGRADE_ASK_STEPS));
+        deploy_new_build(team, dice_roll(dice, UPGRADE_REQUEST_STEPS));
     }
 }
 
-static void release_something(struct team *team)
+static void deploy_random_build(struct team *team)
 {
     struct dice *dice = &team->world->dice;
     const uint32_t roll = dice_roll(dice, 10);
-    team->deploys_us = now(team) + (dice_mille(dice, 400) ? dice_between(dice, 2000000, 20000000)
-                                                          : dice_between(dice, 40000000, 100000000));
+    team->deploys_us = now(team) + (dice_per_mille(dice, 400) ? dice_between(dice, 2000000, 20000000)
+                                                              : dice_between(dice, 40000000, 100000000));
     if (roll < 3 && team->builds > 1) {
         team_deploy(team, dice_roll(dice, team->builds));
     } else if (roll < 7) {
@@ -264,15 +265,15 @@ static void release_something(struct team *team)
 }
 
 /* If nothing that the pods do shows which build the team wants, it starts the rollout by hand. */
-static void help_release(struct team *team, const service_message *service, const rollout_message *rollout)
+static void start_rollout_if_missing(struct team *team, const service_message *service, const rollout_message *rollout)
 {
     const unsigned build = team->deployment.minor;
-    if (!team->world->calm || team_standing(service, build) != STANDING_UNTRIED ||
+    if (!team->world->faults_are_over || team_standing(service, build) != STANDING_UNTRIED ||
         (rollout != NULL && target_of(rollout) == build)) {
         team->waits_us = now(team);
     } else if (now(team) - team->waits_us > 6 * team->world->limits.gone_after_us) {
         team->has_started_by_hand = true;
-        send(team, ask_steps(team, ASK_START_ROLLOUT));
+        send_request(team, args_with_steps(team, CALL_START_ROLLOUT));
     }
 }
 
@@ -283,31 +284,31 @@ static void follow_release(struct team *team, const service_message *service)
     const rollout_message *rollout = team_rollout(team);
     const enum proto_rollout_state state =
         rollout == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)rollout->state;
-    help_release(team, service, rollout);
-    if (team->call != NULL || !dice_mille(dice, 100)) {
+    start_rollout_if_missing(team, service, rollout);
+    if (team->call != NULL || !dice_per_mille(dice, 100)) {
         return;
     }
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
-        control(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
+        control_rollout(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
     } else if (now(team) - team->stuck_since_us > PATIENCE_US) {
-        control(team, rollout, ACTION(ROLL_BACK));
+        control_rollout(team, rollout, ACTION(ROLL_BACK));
     } else if (team_standing(service, team->deployment.minor) == STANDING_REJECTED) {
         team_deploy(team, team_current(service));
-        if (dice_mille(dice, 500)) {
+        if (dice_per_mille(dice, 500)) {
             deploy_new_build(team, TEAM_NEVER);
         }
-    } else if (!team->world->calm && dice_mille(dice, 150)) {
-        control(team, rollout, dice_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
-    } else if (!team->world->calm && dice_mille(dice, 250)) {
+    } else if (!team->world->faults_are_over && dice_per_mille(dice, 150)) {
+        control_rollout(team, rollout, dice_per_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
+    } else if (!team->world->faults_are_over && dice_per_mille(dice, 250)) {
         control_build(team);
-    } else if (!team->world->calm && team->world->has_callers && dice_mille(dice, 150)) {
+    } else if (!team->world->faults_are_over && team->world->has_version_callers && dice_per_mille(dice, 150)) {
         drain_silo(team);
     }
 }
 
 static bool standby_has_service(const struct team *team)
 {
-    const struct truth *standby = &team->world->server.standby;
+    const struct store_node *standby = &team->world->store.standby;
     for (size_t i = 0; i < standby->record_count; i++) {
         if (image_kind(standby->records[i]) == RECORD_KIND_SERVICE &&
             qvt_slice_equal(image_key(standby->records[i]), qvt_slice_text(team->service))) {
@@ -318,16 +319,16 @@ static bool standby_has_service(const struct team *team)
 }
 
 /* The policy only makes the steps short. The first release waits until the standby knows the first build. */
-static void act(struct team *team)
+static void take_next_action(struct team *team)
 {
     const service_message *service = team_service(team);
-    team->acts_us = now(team) + dice_between(&team->world->dice, 500000, 1500000);
-    if (server_record(&team->world->server, RECORD_KIND_POLICY, qvt_slice_text(team->service)) == NULL) {
-        send(team, ask_steps(team, ASK_SET_POLICY));
+    team->next_action_us = now(team) + dice_between(&team->world->dice, 500000, 1500000);
+    if (store_model_record(&team->world->store, RECORD_KIND_POLICY, qvt_slice_text(team->service)) == NULL) {
+        send_request(team, args_with_steps(team, CALL_SET_POLICY));
     } else if (team->deploys_us == INT64_MAX) {
         team->deploys_us = team_is_done(team) && standby_has_service(team) ? now(team) : INT64_MAX;
-    } else if (team->deploys_us <= now(team) && !team->world->calm) {
-        release_something(team);
+    } else if (team->deploys_us <= now(team) && !team->world->faults_are_over) {
+        deploy_random_build(team);
     } else if (service != NULL) {
         follow_release(team, service);
     }
@@ -358,7 +359,7 @@ static void update_reach(struct team *team, const rollout_message *rollout)
 /* Trackers may wait for an operator if the target is unreachable, or if it fails just as the current build does. */
 static bool may_need_operator(const struct team *team, const rollout_message *rollout)
 {
-    const unsigned target = target_of(rollout), current = ask_build_number(rollout->from_build->build_id);
+    const unsigned target = target_of(rollout), current = build_number_of(rollout->from_build->build_id);
     return team->is_unreachable[target] || (team->shows_flaw[target] && team->shows_flaw[current]);
 }
 
@@ -370,15 +371,15 @@ static void run_turn(struct event *event)
         team->shows_flaw[target_of(rollout)] |= rollout->step >= team->flawed_steps[target_of(rollout)];
     }
 
-    if (team->world->has_senders) {
+    if (team->world->has_retrying_callers) {
         update_reach(team, rollout);
-        senders_turn(&team->world->senders, team);
+        retrying_callers_turn(&team->world->retrying_callers, team);
         reach_judge_turn(&team->world->reach, team);
     } else {
         serve_calls(team);
     }
 
-    if (!team->world->calm || rollout == NULL || !may_need_operator(team, rollout)) {
+    if (!team->world->faults_are_over || rollout == NULL || !may_need_operator(team, rollout)) {
         team->stuck_since_us = now(team);
     }
 
@@ -386,8 +387,8 @@ static void run_turn(struct event *event)
         find_actor(team);
     }
     deployment_turn(&team->deployment);
-    if (team->call == NULL && team->acts_us <= now(team)) {
-        act(team);
+    if (team->call == NULL && team->next_action_us <= now(team)) {
+        take_next_action(team);
     }
     decision_judge_turn(&team->world->decisions);
     if (team->world->has_services) {
@@ -405,9 +406,9 @@ static void prepare_for_callers(struct team *team, unsigned index)
     team->service = deployment->service = index == TEAM_ORDERS ? "orders" : "front";
     team->step_ms /= 3;
     deployment->types = 1u << index;
-    deployment->keeps_other_images = dice_mille(dice, 600);
+    deployment->keeps_other_images = dice_per_mille(dice, 600);
     deployment->replicas = 1 + dice_roll(dice, deployment->keeps_other_images ? 2 : 4);
-    deployment->max_surge = team->keeps_current || dice_mille(dice, 500) ? deployment->replicas : 1;
+    deployment->max_surge = team->keeps_current || dice_per_mille(dice, 500) ? deployment->replicas : 1;
     deployment->max_unavailable = 0;
     deployment->scales_us = INT64_MAX;
     world_trace(team->world, "with callers, these are %u %s, with maxSurge %u", deployment->replicas,
@@ -426,18 +427,18 @@ void team_init(struct team *team, struct world *world, unsigned index)
                           .deploys_us = INT64_MAX,
                           .turn = {.index = EVENT_NONE, .run = run_turn}};
     team->step_ms = 10000 + dice_roll(dice, 4000);
-    team->rolls_back = dice_mille(dice, 700);
-    team->keeps_current = dice_mille(dice, 300);
+    team->rolls_back = dice_per_mille(dice, 700);
+    team->keeps_current = dice_per_mille(dice, 300);
     deployment_init(deployment, world, index == 0 ? 12 : 6);
     deployment->service = team->service;
-    deployment->is_harmed = dice_mille(dice, 400);
+    deployment->is_harmed = dice_per_mille(dice, 400);
     deployment->types = index == 0 ? 3 : 1;
     deployment->created = index * SECOND_PODS_FROM;
     if (team->keeps_current) {
         deployment->max_surge = deployment->replicas_max;
         deployment->max_unavailable = 0;
     }
-    if (world->has_callers) {
+    if (world->has_version_callers) {
         prepare_for_callers(team, index);
     }
     world_trace(world, "these are the pods of %s%s", team->service, team->keeps_current ? ", with keepCurrent" : "");

@@ -32,7 +32,7 @@ struct team {
     bool keeps_current;
     bool has_started_by_hand;
     struct call *call;      /* NULL: none is under way */
-    int64_t acts_us;        /* it does nothing before */
+    int64_t next_action_us; /* it does nothing before */
     int64_t deploys_us;     /* its next release; INT64_MAX: the standby does not have the service yet */
     int64_t waits_us;       /* since when its build has been without a rollout that it needs */
     int64_t stuck_since_us; /* since when the rollout may need an operator; now, if it does not */

@@ -6,19 +6,19 @@
 
 #include "tests/simulation/team.h"
 
-struct pipeline {
+struct teardown {
     struct team *team;
-    bool is_earlier;   /* this run is that of an earlier qvtctl, which does not read the needs */
-    struct call *look; /* NULL: none is under way */
-    int64_t looks_us;  /* its next look */
+    bool is_older_qvtctl; /* this run is that of an earlier qvtctl, which does not read the needs */
+    struct call *poll;    /* NULL: none is under way */
+    int64_t next_poll_us; /* its next look */
     /* What the run came to. */
     uint64_t left;    /* how often a run left a needed build alone */
     uint64_t refused; /* drains that got BUILD_NEEDED */
 };
 
-void pipeline_init(struct pipeline *pipeline, struct team *team);
+void teardown_init(struct teardown *teardown, struct team *team);
 
 /* Does what is due. Call it several times a second. */
-void pipeline_turn(struct pipeline *pipeline);
+void teardown_turn(struct teardown *teardown);
 
 #endif

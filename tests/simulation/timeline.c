@@ -9,7 +9,7 @@ static bool is_before(const struct event *a, const struct event *b)
     return a->at_us < b->at_us || (a->at_us == b->at_us && a->order < b->order);
 }
 
-static void place(struct timeline *timeline, size_t index, struct event *event)
+static void place_event(struct timeline *timeline, size_t index, struct event *event)
 {
     timeline->heap[index] = event;
     event->index = index;
@@ -19,10 +19,10 @@ static void sift_up(struct timeline *timeline, size_t index)
 {
     struct event *event = timeline->heap[index];
     while (index > 0 && is_before(event, timeline->heap[(index - 1) / 2])) {
-        place(timeline, index, timeline->heap[(index - 1) / 2]);
+        place_event(timeline, index, timeline->heap[(index - 1) / 2]);
         index = (index - 1) / 2;
     }
-    place(timeline, index, event);
+    place_event(timeline, index, event);
 }
 
 static void sift_down(struct timeline *timeline, size_t index)
@@ -35,9 +35,9 @@ static void sift_down(struct timeline *timeline, size_t index)
         if (!is_before(timeline->heap[child], event)) {
             break;
         }
-        place(timeline, index, timeline->heap[child]);
+        place_event(timeline, index, timeline->heap[child]);
     }
-    place(timeline, index, event);
+    place_event(timeline, index, event);
 }
 
 void timeline_remove(struct timeline *timeline, struct event *event)
@@ -49,7 +49,7 @@ void timeline_remove(struct timeline *timeline, struct event *event)
     struct event *last = timeline->heap[--timeline->count];
     event->index = EVENT_NONE;
     if (last != event) {
-        place(timeline, index, last);
+        place_event(timeline, index, last);
         sift_up(timeline, index);
         sift_down(timeline, last->index);
     }

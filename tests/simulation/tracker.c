@@ -21,47 +21,47 @@ static void on_wake(void *data)
     }
 }
 
-static bool is_stopped(struct tracker *tracker, struct event *event)
+static bool postpone_if_stopped(struct tracker *tracker, struct event *event)
 {
-    if (tracker->link.stopped_us > now(tracker)) {
-        timeline_set(&tracker->world->timeline, event, tracker->link.stopped_us);
+    if (tracker->link.stopped_until_us > now(tracker)) {
+        timeline_set(&tracker->world->timeline, event, tracker->link.stopped_until_us);
         return true;
     }
     return false;
 }
 
-static void arm(struct tracker *tracker)
+static void schedule_deadline(struct tracker *tracker)
 {
     int64_t deadline_us = api_deadline_us(tracker->api);
     if (deadline_us == INT64_MAX) {
         timeline_remove(&tracker->world->timeline, &tracker->deadline);
     } else {
-        int64_t at_us = deadline_us - tracker->link.boot_us;
+        int64_t at_us = deadline_us - tracker->link.monotonic_offset_us;
         timeline_set(&tracker->world->timeline, &tracker->deadline,
                      at_us <= now(tracker) ? now(tracker) + 1000 : at_us);
     }
 }
 
-static void turn(struct tracker *tracker)
+static void run_event_loop(struct tracker *tracker)
 {
     api_turn(tracker->api);
-    arm(tracker);
-    tracker_look(tracker);
+    schedule_deadline(tracker);
+    tracker_check_mirror(tracker);
 }
 
 static void run_turn(struct event *event)
 {
     struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, turn));
-    if (!is_stopped(tracker, event)) {
-        turn(tracker);
+    if (!postpone_if_stopped(tracker, event)) {
+        run_event_loop(tracker);
     }
 }
 
 static void run_deadline(struct event *event)
 {
     struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, deadline));
-    if (!is_stopped(tracker, event)) {
-        turn(tracker);
+    if (!postpone_if_stopped(tracker, event)) {
+        run_event_loop(tracker);
     }
 }
 
@@ -94,12 +94,12 @@ void tracker_start(struct tracker *tracker)
         tracker_kill(tracker, 500000);
         return;
     }
-    tracker->boot++;
+    tracker->process++;
     tracker->started_us = world->timeline.now_us;
     tracker->up = true;
     tracker->wakes_us = 0;
     tracker->head = (struct position){.revision = 0};
-    link_init(&tracker->link, world, tracker->index);
+    store_link_init(&tracker->link, world, tracker->index);
     const struct api_options options = {
         .store = &tracker->link.base,
         .entropy = &world->tokens.entropy,
@@ -129,9 +129,9 @@ static void end_process(struct tracker *tracker)
     timeline_remove(timeline, &tracker->deadline);
     timeline_remove(timeline, &tracker->restart);
     world_tracker_gone(tracker->world, tracker);
-    link_die(&tracker->link);
+    store_link_kill(&tracker->link);
     api_close(tracker->api, on_closed, tracker);
-    link_fail_all(&tracker->link);
+    store_link_fail_all(&tracker->link);
     QVT_ASSERT(tracker->closed);
     tracker->api = NULL;
 }
@@ -147,19 +147,19 @@ void tracker_kill(struct tracker *tracker, int64_t down_us)
 
 void tracker_stop(struct tracker *tracker, int64_t until_us)
 {
-    if (tracker->up && until_us > tracker->link.stopped_us) {
+    if (tracker->up && until_us > tracker->link.stopped_until_us) {
         world_trace(tracker->world, "%s is stopped for %lld ms", tracker->name,
                     (long long)(until_us - now(tracker)) / 1000);
-        tracker->link.stopped_us = tracker->wakes_us = until_us;
+        tracker->link.stopped_until_us = tracker->wakes_us = until_us;
     }
 }
 
-bool tracker_listens(const struct tracker *tracker)
+bool tracker_is_responsive(const struct tracker *tracker)
 {
-    return tracker->up && tracker->link.stopped_us <= now(tracker);
+    return tracker->up && tracker->link.stopped_until_us <= now(tracker);
 }
 
-void tracker_look(struct tracker *tracker)
+void tracker_check_mirror(struct tracker *tracker)
 {
     if (!tracker->up || api_cluster_count(tracker->api) == 0) {
         return;
@@ -167,7 +167,7 @@ void tracker_look(struct tracker *tracker)
     struct replica *replica = tracker->api->clusters[0]->replica;
     const struct position *head = mirror_head(replica_mirror(replica));
     if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {
-        judge_mirror(&tracker->world->judge, tracker, &tracker->head, head);
+        log_judge_mirror(&tracker->world->log_judge, tracker, &tracker->head, head);
         if (strcmp(head->store_id, tracker->head.store_id) != 0) {
             world_trace(tracker->world, "%s has loaded %.4s at revision %llu", tracker->name, head->store_id,
                         (unsigned long long)head->revision);

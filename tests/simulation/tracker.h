@@ -12,11 +12,11 @@ struct tracker {
     struct world *world;
     unsigned index;
     char name[8];
-    uint64_t boot; /* counts its processes */
+    uint64_t process; /* counts its processes */
     int64_t started_us;
     bool up;
     bool closed;
-    struct link link;
+    struct store_link link;
     struct api *api;
     struct position head; /* of its mirror, as last seen */
     int64_t wakes_us;     /* a stop has put its events off until then, even if the faults end earlier */
@@ -38,9 +38,9 @@ void tracker_kill(struct tracker *tracker, int64_t down_us);
 void tracker_stop(struct tracker *tracker, int64_t until_us);
 
 /* Whether it takes in messages now. */
-bool tracker_listens(const struct tracker *tracker);
+bool tracker_is_responsive(const struct tracker *tracker);
 
 /* After anything that may have moved its mirror: the rules about it. */
-void tracker_look(struct tracker *tracker);
+void tracker_check_mirror(struct tracker *tracker);
 
 #endif

@@ -13,7 +13,7 @@
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
 /* Trackers tell each other what they counted every 2 s. Cuts and stops may delay that. */
-#define TOLD_US INT64_C(30000000)
+#define SHARED_WITHIN_US INT64_C(30000000)
 #define COUNTED_US INT64_C(600000000)
 #define WINDOW_US INT64_C(10000000)
 
@@ -21,7 +21,7 @@
 #define CLOSED_US INT64_C(20000000)
 
 /* By how much a replica may misjudge the store's clock. */
-#define CLOCK_US INT64_C(1500000)
+#define CLOCK_ERROR_US INT64_C(1500000)
 
 /* So long after the store's clock was set, replicas may go by the old one. */
 #define CLOCK_HEARD_US INT64_C(15000000)
@@ -37,11 +37,11 @@ void upgrade_judge_init(struct upgrade_judge *judge, struct world *world)
     judge->world = world;
 }
 
-void upgrade_judge_asked(struct upgrade_judge *judge, const struct ask *ask)
+void upgrade_judge_asked(struct upgrade_judge *judge, const struct call_args *args)
 {
-    uint64_t number = world_request_number(qvt_slice_text(ask->request_id));
+    uint64_t number = world_request_number(qvt_slice_text(args->request_id));
     QVT_ASSERT(number < UPGRADE_JUDGE_REQUESTS);
-    judge->careful_us[number] = ask->kind == ASK_DRAIN && ask->is_careful && !ask->is_forced ? now(judge) : 0;
+    judge->careful_us[number] = args->kind == CALL_DRAIN && args->is_careful && !args->is_forced ? now(judge) : 0;
 }
 
 static size_t type_index(qvt_slice actor_type)
@@ -71,8 +71,8 @@ static void forget_records(struct upgrade_judge *judge)
 /* When the store's data is another one, what was learnt from the revisions before no longer holds. */
 static void follow_epoch(struct upgrade_judge *judge)
 {
-    if (judge->epoch != judge->world->judge.epoch) {
-        judge->epoch = judge->world->judge.epoch;
+    if (judge->epoch != judge->world->log_judge.epoch) {
+        judge->epoch = judge->world->log_judge.epoch;
         forget_records(judge);
     }
 }
@@ -87,12 +87,12 @@ static Quark__Version__V1__Rollout *read_rollout(const struct image *image)
     return rollout;
 }
 
-static uint64_t last_number(const struct truth *truth)
+static uint64_t last_number(const struct store_node *node)
 {
     uint64_t last = 0;
-    for (size_t i = 0; i < truth->record_count; i++) {
-        if (image_kind(truth->records[i]) == RECORD_KIND_ROLLOUT && rollout_last_number(truth->records[i]) > last) {
-            last = rollout_last_number(truth->records[i]);
+    for (size_t i = 0; i < node->record_count; i++) {
+        if (image_kind(node->records[i]) == RECORD_KIND_ROLLOUT && rollout_last_number(node->records[i]) > last) {
+            last = rollout_last_number(node->records[i]);
         }
     }
     return last;
@@ -101,18 +101,19 @@ static uint64_t last_number(const struct truth *truth)
 /* Rule: the numbers of rollouts only grow. */
 static void check_number(struct upgrade_judge *judge, uint64_t number)
 {
-    uint64_t last = last_number(&judge->world->server.primary);
+    uint64_t last = last_number(&judge->world->store.primary);
     if (number <= last) {
         BROKEN(judge, "a rollout gets the number %" PRIu64 " after %" PRIu64, number, last);
     }
 }
 
 /* Rule: a tracker takes a step only when the time of the step before is over. */
-static void check_time(struct upgrade_judge *judge, const Quark__Version__V1__Rollout *before)
+static void check_step_time(struct upgrade_judge *judge, const Quark__Version__V1__Rollout *before)
 {
     int64_t began_us = judge->step_began_us[before->number % UPGRADE_JUDGE_ROLLOUTS];
     int64_t time_us = before->skipped ? 0 : duration_us(before->steps[before->step]->time);
-    if (began_us != 0 && judge->stepped_us < began_us - CLOCK_HEARD_US && now(judge) < began_us + time_us - CLOCK_US) {
+    if (began_us != 0 && judge->stepped_us < began_us - CLOCK_HEARD_US &&
+        now(judge) < began_us + time_us - CLOCK_ERROR_US) {
         BROKEN(judge, "step %u of rollout %" PRIu64 " is over after %" PRId64 " of %" PRId64 " ms", before->step,
                before->number, (now(judge) - began_us) / 1000, time_us / 1000);
     }
@@ -148,13 +149,13 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
         check_number(judge, after->rolled_back_as);
     }
     if (steps && change->request_id.len == 0) {
-        check_time(judge, before);
+        check_step_time(judge, before);
     }
 }
 
 static void check_rollout(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
-    struct image *old = server_record(&judge->world->server, RECORD_KIND_ROLLOUT, image_key(image));
+    struct image *old = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
     Quark__Version__V1__Rollout *after = read_rollout(image);
     int64_t *began_us = &judge->step_began_us[after->number % UPGRADE_JUDGE_ROLLOUTS];
     world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %d", after->number, after->target_version,
@@ -175,10 +176,10 @@ static void check_rollout(struct upgrade_judge *judge, const struct change *chan
 
 uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *actor_type, const char *version)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     uint32_t count = 0;
-    for (size_t i = 0; i < truth->record_count; i++) {
-        const struct mirror_silo *silo = image_silo(truth->records[i]);
+    for (size_t i = 0; i < node->record_count; i++) {
+        const struct mirror_silo *silo = image_silo(node->records[i]);
         bool is_eligible = silo != NULL && silo->status == SILO_STATUS_ACTIVE &&
                            silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect;
         qvt_slice rest = is_eligible ? silo->versions : qvt_slice_make(NULL, 0);
@@ -197,7 +198,7 @@ static const rollout_message *rollout_after(const struct upgrade_judge *judge, c
 {
     char room[ROLLOUT_KEY_MAX];
     qvt_slice key = rollout_key(room, number);
-    const struct image *image = server_record(&judge->world->server, RECORD_KIND_ROLLOUT, key);
+    const struct image *image = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, key);
     for (size_t i = 0; i < change->put_count; i++) {
         bool is_it =
             image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT && qvt_slice_equal(image_key(change->puts[i]), key);
@@ -207,8 +208,8 @@ static const rollout_message *rollout_after(const struct upgrade_judge *judge, c
 }
 
 /* Rule: the target's share falls below that of its step only for a control, or to keep the limit of load. */
-static void check_fall(struct upgrade_judge *judge, const struct change *change,
-                       const Quark__Version__V1__ActorTypeState *state)
+static void check_share_decrease(struct upgrade_judge *judge, const struct change *change,
+                                 const Quark__Version__V1__ActorTypeState *state)
 {
     const rollout_message *rollout = rollout_after(judge, change, state->rollout);
     const uint32_t silos = upgrade_judge_eligible(judge, state->actor_type, state->target_version);
@@ -236,7 +237,7 @@ static void note_state(struct upgrade_judge *judge, const struct change *change,
     world_trace(judge->world, "  %s: current %s, target %s with %u, size %u", state->actor_type, state->current_version,
                 state->target_version, state->basis_points, state->size);
     if (falls && !change_restores(change) && judge->silo_put_us < now(judge)) {
-        check_fall(judge, change, state);
+        check_share_decrease(judge, change, state);
     }
 }
 
@@ -250,12 +251,12 @@ static const struct upgrade_state *state_at(const struct upgrade_judge *judge, s
 }
 
 /* Rule: while the share of a rollout grows, no actor goes back from the target version. */
-static void check_actor(struct upgrade_judge *judge, const struct ask *ask, const struct reply *reply,
+static void check_actor(struct upgrade_judge *judge, const struct call_args *args, const struct reply *reply,
                         const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
-    size_t type = type_index(qvt_slice_text(ask->key));
+    size_t type = type_index(qvt_slice_text(args->key));
     const struct upgrade_state *state = state_at(judge, type, reply->position.revision);
-    struct upgrade_actor *actor = &judge->actors[type][(size_t)(ask->actor_id[0] - '0') % CALLER_ACTORS];
+    struct upgrade_actor *actor = &judge->actors[type][(size_t)(args->actor_id[0] - '0') % CALLER_ACTORS];
     if (state == NULL || state->rollout == 0 || answer->n_silos == 0 || answer->other_version) {
         return;
     }
@@ -271,7 +272,7 @@ static void check_actor(struct upgrade_judge *judge, const struct ask *ask, cons
     if (actor->target_revision != 0 && actor->other_revision >= actor->target_revision) {
         BROKEN(judge,
                "actor %s of %s is with %s at revision %" PRIu64 ", and no more at %" PRIu64 " of rollout %" PRIu64,
-               ask->actor_id, ask->key, state->target, actor->target_revision, actor->other_revision, state->rollout);
+               args->actor_id, args->key, state->target, actor->target_revision, actor->other_revision, state->rollout);
     }
 }
 
@@ -281,34 +282,34 @@ void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracke
 {
     for (size_t i = 0; i < UPGRADE_JUDGE_TYPES * (WORLD_MINORS + 1); i++) {
         struct upgrade_query *query = &judge->queries[i / (WORLD_MINORS + 1)][i % (WORLD_MINORS + 1)];
-        bool was_told = query->last_us[tracker->index] < now(judge) - TOLD_US;
+        bool was_told = query->last_us[tracker->index] < now(judge) - SHARED_WITHIN_US;
         query->first_us[tracker->index] = 0;
         query->last_us[tracker->index] = was_told ? query->last_us[tracker->index] : 0;
     }
 }
 
-void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned tracker, uint64_t boot,
+void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker, uint64_t process,
                          const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
-    size_t type = type_index(qvt_slice_text(ask->key));
-    struct upgrade_query *query = &judge->queries[type][ask->has_version ? ask->minor : WORLD_MINORS];
-    const struct tracker *replica = &judge->world->trackers[tracker];
+    size_t type = type_index(qvt_slice_text(args->key));
+    struct upgrade_query *query = &judge->queries[type][args->has_version ? args->minor : WORLD_MINORS];
+    const struct tracker *answering = &judge->world->trackers[tracker];
     follow_epoch(judge);
     /* Finds in a cluster that nobody has created are not counted. */
-    if (replica->up && replica->boot == boot && reply->position.revision > 0) {
+    if (answering->up && answering->process == process && reply->position.revision > 0) {
         query->last_us[tracker] = reply->sent_us;
-        query->hurried_us[tracker] = judge->world->server.hurried_us;
+        query->forward_steps_us[tracker] = judge->world->store.forward_steps_us;
         query->first_us[tracker] = query->first_us[tracker] == 0 ? now(judge) : query->first_us[tracker];
     }
-    if (strcmp(reply->position.store_id, judge->world->server.primary.head.store_id) == 0) {
-        check_actor(judge, ask, reply, answer);
+    if (strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0) {
+        check_actor(judge, args, reply, answer);
     }
 }
 
 /* ---- drains ---- */
 
 /* Whether callers with this query get the silo. */
-static bool serves(const struct mirror_silo *silo, size_t type, size_t minor)
+static bool serves_query(const struct mirror_silo *silo, size_t type, size_t minor)
 {
     qvt_slice rest = silo->versions;
     struct silo_view_version version;
@@ -335,15 +336,15 @@ static bool is_known(const struct upgrade_judge *judge, const struct upgrade_que
     return true;
 }
 
-static void check_query(struct upgrade_judge *judge, qvt_slice silo_id, size_t type, size_t minor)
+static void check_query_keeps_silo(struct upgrade_judge *judge, qvt_slice silo_id, size_t type, size_t minor)
 {
-    const struct truth *truth = &judge->world->server.primary;
+    const struct store_node *node = &judge->world->store.primary;
     bool had_it = false;
     size_t others = 0;
     struct mirror_silo silo;
-    for (size_t i = 0; i < truth->record_count; i++) {
-        if (image_kind(truth->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
-            serves(&silo, type, minor)) {
+    for (size_t i = 0; i < node->record_count; i++) {
+        if (image_kind(node->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, node->records[i]) == QVT_OK &&
+            serves_query(&silo, type, minor)) {
             bool is_it = qvt_slice_equal(silo.id, silo_id);
             had_it = had_it || is_it;
             others += is_it ? 0 : 1;
@@ -352,7 +353,7 @@ static void check_query(struct upgrade_judge *judge, qvt_slice silo_id, size_t t
     if (had_it && others == 0) {
         char version[16] = "any version";
         if (minor < WORLD_MINORS) {
-            ask_version(version, (unsigned)minor);
+            format_version(version, (unsigned)minor);
         }
         BROKEN(judge, "%.*s may drain, and is the last silo of %c for callers of %s", (int)silo_id.len,
                (const char *)silo_id.data, (char)('A' + type), version);
@@ -361,14 +362,15 @@ static void check_query(struct upgrade_judge *judge, qvt_slice silo_id, size_t t
 
 /* Rule: a drain that was to be careful begins only if every query that has a silo keeps one. A query
  * that is first asked while the request is under way may come after the stop check. */
-static void check_begin(struct upgrade_judge *judge, const struct change *change, const struct mirror_drain *drain)
+static void check_careful_drain(struct upgrade_judge *judge, const struct change *change,
+                                const struct mirror_drain *drain)
 {
     const int64_t sent_us =
         change->request_id.len == 0 ? now(judge) : judge->careful_us[world_request_number(change->request_id)];
     for (size_t type = 0; sent_us != 0 && !drain->forced && type < UPGRADE_JUDGE_TYPES; type++) {
         for (size_t minor = 0; minor <= WORLD_MINORS; minor++) {
             if (is_known(judge, &judge->queries[type][minor], sent_us)) {
-                check_query(judge, drain->silo_id, type, minor);
+                check_query_keeps_silo(judge, drain->silo_id, type, minor);
             }
         }
     }
@@ -401,7 +403,7 @@ static void check_phase(struct upgrade_judge *judge, const struct mirror_drain *
 static void check_drain(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
     const struct mirror_drain before =
-        drain_view(server_record(&judge->world->server, RECORD_KIND_DRAIN, image_key(image)));
+        drain_view(store_model_record(&judge->world->store, RECORD_KIND_DRAIN, image_key(image)));
     const struct mirror_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
@@ -414,7 +416,7 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
                                         .announced_us = now(judge),
                                         .announced_revision = after.announced_revision};
         if (change->event == CHANGE_EVENT_DRAIN_CHANGED) {
-            check_begin(judge, change, &after);
+            check_careful_drain(judge, change, &after);
         }
     } else if (after.phase == DRAIN_PHASE_UNREACHABLE) {
         drain->unreachable_us = now(judge);
@@ -428,15 +430,16 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
 /* Rule: from UNREACHABLE on, nobody calls the silo who keeps answers for the cache time only. If callers did not
  * acknowledge the drain, it waits for that time. Then a replica that did not hear of the drain at once may have sent a
  * caller to the silo later. */
-void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct caller_place *place)
+void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct cached_location *place)
 {
     follow_epoch(judge);
     const struct upgrade_drain *drain = &judge->drains[(size_t)(place->silo_id[1] - '0') % UPGRADE_JUDGE_SILOS];
     bool is_gone = drain->incarnation == place->incarnation && drain->phase >= DRAIN_PHASE_UNREACHABLE &&
                    drain->phase <= DRAIN_PHASE_EMPTY && drain->unreachable_us != 0;
-    bool waited = drain->unreachable_us >= drain->announced_us + (int64_t)judge->world->cache_ttl_ms * 1000 - CLOCK_US;
+    bool waited =
+        drain->unreachable_us >= drain->announced_us + (int64_t)judge->world->cache_ttl_ms * 1000 - CLOCK_ERROR_US;
     /* If the store lost everything, trackers do not know any more what they told callers. */
-    bool was_lost = strcmp(place->position.store_id, judge->world->server.primary.head.store_id) != 0;
+    bool was_lost = strcmp(place->position.store_id, judge->world->store.primary.head.store_id) != 0;
     judge->called++;
     if (is_gone && !was_lost && judge->stepped_us < drain->announced_us - CLOCK_HEARD_US &&
         !(waited && place->asked_us > drain->announced_us)) {
@@ -494,9 +497,9 @@ static void check_retirable(struct upgrade_judge *judge, unsigned tracker, const
     judge->retirable++;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         int64_t last_us = query->last_us[i];
-        bool is_told = i == tracker || last_us < reply->sent_us - TOLD_US;
-        int64_t hurried_us = judge->world->server.hurried_us - query->hurried_us[i];
-        if (last_us != 0 && is_told && last_us > now(judge) - COUNTED_US + WINDOW_US + hurried_us) {
+        bool is_told = i == tracker || last_us < reply->sent_us - SHARED_WITHIN_US;
+        int64_t forward_steps_us = judge->world->store.forward_steps_us - query->forward_steps_us[i];
+        if (last_us != 0 && is_told && last_us > now(judge) - COUNTED_US + WINDOW_US + forward_steps_us) {
             BROKEN(judge, "%s of %s is called retirable, and somebody asked for it %" PRId64 " s ago", version->version,
                    version->actor_type, (now(judge) - last_us) / 1000000);
         }

@@ -22,7 +22,7 @@ struct tracker;
 struct upgrade_query {
     /* When a replica answered it last, and first since it started. 0: never. */
     int64_t last_us[UPGRADE_JUDGE_TRACKERS];
-    int64_t hurried_us[UPGRADE_JUDGE_TRACKERS]; /* of the store's clock, at last_us */
+    int64_t forward_steps_us[UPGRADE_JUDGE_TRACKERS]; /* of the store's clock, at last_us */
     int64_t first_us[UPGRADE_JUDGE_TRACKERS];
 };
 
@@ -80,7 +80,7 @@ void upgrade_judge_init(struct upgrade_judge *judge, struct world *world);
 uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *actor_type, const char *version);
 
 /* An operator is about to ask for this. */
-void upgrade_judge_asked(struct upgrade_judge *judge, const struct ask *ask);
+void upgrade_judge_asked(struct upgrade_judge *judge, const struct call_args *args);
 
 /* The primary is about to make this change. */
 void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change);
@@ -89,11 +89,11 @@ void upgrade_judge_append(struct upgrade_judge *judge, const struct change *chan
 void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker);
 
 /* A caller was answered by this process of a replica. */
-void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, unsigned tracker, uint64_t boot,
+void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker, uint64_t process,
                          const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer);
 
 /* A caller calls the silo that it found. */
-void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct caller_place *place);
+void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct cached_location *place);
 
 /* An operator was told which versions are needed. */
 void upgrade_judge_versions(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply);

@@ -5,122 +5,126 @@
 
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 900000, PATIENCE_US = 5000000 };
+enum { CALL_TIMEOUT_US = 900000, RETRY_FOR_US = 5000000 };
 
-static int64_t now(const struct operator* operator)
+static int64_t now(const struct upgrade_operator *upgrader)
 {
-    return operator->world->timeline.now_us;
+    return upgrader->world->timeline.now_us;
 }
 
-static void wait(struct operator* operator, int64_t least_us, int64_t most_us)
+static void schedule_next_call(struct upgrade_operator *upgrader, int64_t least_us, int64_t most_us)
 {
-    timeline_set(&operator->world->timeline, &operator->next,
-                 now(operator) + dice_between(&operator->world->dice, least_us, most_us));
+    timeline_set(&upgrader->world->timeline, &upgrader->next,
+                 now(upgrader) + dice_between(&upgrader->world->dice, least_us, most_us));
 }
 
 /* What a replica cannot say now is asked of another, with the same request_id. */
-static void on_end(void *data, const struct ask *ask, const struct reply *reply)
+static void on_end(void *data, const struct call_args *args, const struct reply *reply)
 {
-    struct operator* operator= data;
-    struct world *world = operator->world;
-    operator->call = NULL;
-    world_trace(world, "operator %d of %s: %s %s", ask->kind, ask->key, qvt_status_text(reply->status), reply->reason);
+    struct upgrade_operator *upgrader = data;
+    struct world *world = upgrader->world;
+    upgrader->call = NULL;
+    world_trace(world, "operator %d of %s: %s %s", args->kind, args->key, qvt_status_text(reply->status),
+                reply->reason);
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
-    if (unknown && now(operator) < operator->gives_up_us) {
-        operator->endpoint = dice_roll(&world->dice, world->tracker_count);
-        wait(operator, 20000, 300000);
+    if (unknown && now(upgrader) < upgrader->gives_up_us) {
+        upgrader->endpoint = dice_roll(&world->dice, world->tracker_count);
+        schedule_next_call(upgrader, 20000, 300000);
         return;
     }
-    if (ask->kind == ASK_LIST_VERSIONS && reply->status == QVT_OK) {
-        upgrade_judge_versions(&world->upgrades, operator->endpoint, reply);
+    if (args->kind == CALL_LIST_VERSIONS && reply->status == QVT_OK) {
+        upgrade_judge_versions(&world->upgrades, upgrader->endpoint, reply);
     }
-    operator->is_asking = false;
-    wait(operator, 0, 2000000 * (int64_t)world->slowness);
+    upgrader->has_open_request = false;
+    schedule_next_call(upgrader, 0, 2000000 * (int64_t)world->time_scale);
 }
 
-static void choose_rollout(struct operator* operator)
+static void choose_rollout(struct upgrade_operator *upgrader)
 {
     static const int ACTIONS[] = {1, 2, 2, 3, 3, 4}; /* PAUSE, RESUME, ADVANCE, ROLL_BACK */
-    struct world *world = operator->world;
-    struct ask *ask = &operator->ask;
-    ask->key[0] = dice_mille(&world->dice, 700) ? 'A' : 'B';
-    if (dice_mille(&world->dice, 500)) {
-        ask->kind = ASK_START_ROLLOUT;
-        world->newest += world->newest + 1 < WORLD_MINORS && dice_mille(&world->dice, 400) ? 1 : 0;
-        ask->minor = dice_mille(&world->dice, 900) ? world->newest : dice_roll(&world->dice, world->newest + 1);
-        ask->step_ms = (3000 + dice_roll(&world->dice, 5000)) * world->slowness;
+    struct world *world = upgrader->world;
+    struct call_args *args = &upgrader->args;
+    args->key[0] = dice_per_mille(&world->dice, 700) ? 'A' : 'B';
+    if (dice_per_mille(&world->dice, 500)) {
+        args->kind = CALL_START_ROLLOUT;
+        world->newest_minor += world->newest_minor + 1 < WORLD_MINORS && dice_per_mille(&world->dice, 400) ? 1 : 0;
+        args->minor =
+            dice_per_mille(&world->dice, 900) ? world->newest_minor : dice_roll(&world->dice, world->newest_minor + 1);
+        args->step_ms = (3000 + dice_roll(&world->dice, 5000)) * world->time_scale;
     } else {
-        ask->kind = ASK_CONTROL_ROLLOUT;
-        ask->action = ACTIONS[dice_roll(&world->dice, sizeof ACTIONS / sizeof ACTIONS[0])];
+        args->kind = CALL_CONTROL_ROLLOUT;
+        args->action = ACTIONS[dice_roll(&world->dice, sizeof ACTIONS / sizeof ACTIONS[0])];
     }
 }
 
-static void choose_drain(struct operator* operator)
+static void choose_drain(struct upgrade_operator *upgrader)
 {
-    struct world *world = operator->world;
-    struct ask *ask = &operator->ask;
-    world_pick_silo(world, ask->key);
-    ask->kind = dice_mille(&world->dice, 850) ? ASK_DRAIN : ASK_CANCEL_DRAIN;
-    ask->is_careful = dice_mille(&world->dice, 750);
-    ask->is_forced = dice_mille(&world->dice, 100);
-    ask->step_ms = world->has_homes ? 1000 + dice_roll(&world->dice, 6000) : 8000 + dice_roll(&world->dice, 30000);
+    struct world *world = upgrader->world;
+    struct call_args *args = &upgrader->args;
+    world_pick_silo(world, args->key);
+    args->kind = dice_per_mille(&world->dice, 850) ? CALL_DRAIN : CALL_CANCEL_DRAIN;
+    args->is_careful = dice_per_mille(&world->dice, 750);
+    args->is_forced = dice_per_mille(&world->dice, 100);
+    args->step_ms = world->has_homes ? 1000 + dice_roll(&world->dice, 6000) : 8000 + dice_roll(&world->dice, 30000);
 }
 
 /* Mostly moves one of a few actors, so that moves of a slot follow each other. A silo that is unregistered goes on running. */
-static void choose_for_homes(struct world *world, struct ask *ask)
+static void choose_for_homes(struct world *world, struct call_args *args)
 {
-    ask->kind = !world->calm && dice_mille(&world->dice, 80) ? ASK_UNREGISTER : ASK_MOVE_ACTOR;
-    (void)snprintf(ask->actor_id, sizeof ask->actor_id, "%u", dice_roll(&world->dice, 2));
-    if (ask->kind == ASK_UNREGISTER || dice_mille(&world->dice, 800)) {
-        world_pick_silo(world, ask->key);
+    args->kind = !world->faults_are_over && dice_per_mille(&world->dice, 80) ? CALL_UNREGISTER : CALL_MOVE_ACTOR;
+    (void)snprintf(args->actor_id, sizeof args->actor_id, "%u", dice_roll(&world->dice, 2));
+    if (args->kind == CALL_UNREGISTER || dice_per_mille(&world->dice, 800)) {
+        world_pick_silo(world, args->key);
     }
 }
 
-static void choose(struct operator* operator)
+static void choose_request(struct upgrade_operator *upgrader)
 {
-    struct world *world = operator->world;
-    struct ask *ask = &operator->ask;
-    uint32_t roll = dice_roll(&world->dice, world->slowness > 1 ? 15 : 10);
-    *ask = (struct ask){.kind = ASK_LIST_VERSIONS};
-    if (world->has_homes && dice_mille(&world->dice, 750)) {
-        choose_for_homes(world, ask);
+    struct world *world = upgrader->world;
+    struct call_args *args = &upgrader->args;
+    uint32_t roll = dice_roll(&world->dice, world->time_scale > 1 ? 15 : 10);
+    *args = (struct call_args){.kind = CALL_LIST_VERSIONS};
+    if (world->has_homes && dice_per_mille(&world->dice, 750)) {
+        choose_for_homes(world, args);
     } else if (roll < 4) {
-        choose_rollout(operator);
+        choose_rollout(upgrader);
     } else if (roll < 8) {
-        choose_drain(operator);
+        choose_drain(upgrader);
     } else if (roll < 9) {
-        world_pick_silo(world, ask->key);
-        ask->kind = ASK_CHECK_STOP;
+        world_pick_silo(world, args->key);
+        args->kind = CALL_CHECK_STOP;
     }
-    if (ask_is_write(ask)) {
-        world_request_id(world, ask->request_id);
-        upgrade_judge_asked(&world->upgrades, ask);
+    if (call_is_write(args)) {
+        world_request_id(world, args->request_id);
+        upgrade_judge_asked(&world->upgrades, args);
     }
-    operator->endpoint = dice_roll(&world->dice, world->tracker_count);
-    operator->gives_up_us = now(operator) + PATIENCE_US;
-    operator->is_asking = true;
+    upgrader->endpoint = dice_roll(&world->dice, world->tracker_count);
+    upgrader->gives_up_us = now(upgrader) + RETRY_FOR_US;
+    upgrader->has_open_request = true;
 }
 
 static void run_next(struct event *event)
 {
-    struct operator* operator=(struct operator*)(void *)((char *)event - offsetof(struct operator, next));
-    struct world *world = operator->world;
-    if (!operator->is_asking) {
-        if (world->ending) {
+    struct upgrade_operator *upgrader =
+        (struct upgrade_operator *)(void *)((char *)event - offsetof(struct upgrade_operator, next));
+    struct world *world = upgrader->world;
+    if (!upgrader->has_open_request) {
+        if (world->is_ending) {
             return;
         }
-        if (now(operator) < world->quiet_until_us) {
-            timeline_set(&world->timeline, &operator->next, world->quiet_until_us);
+        if (now(upgrader) < world->quiet_until_us) {
+            timeline_set(&world->timeline, &upgrader->next, world->quiet_until_us);
             return;
         }
-        choose(operator);
+        choose_request(upgrader);
     }
-    operator->call = call_new(world, &world->trackers[operator->endpoint], &operator->ask, CALL_US, on_end, operator);
+    upgrader->call =
+        call_new(world, &world->trackers[upgrader->endpoint], &upgrader->args, CALL_TIMEOUT_US, on_end, upgrader);
 }
 
-void operator_init(struct operator* operator, struct world * world)
+void upgrade_operator_init(struct upgrade_operator *upgrader, struct world *world)
 {
-    *operator=(struct operator){.world = world};
-    operator->next =(struct event){.index = EVENT_NONE, .run = run_next};
-    wait(operator, 3000000, 9000000);
+    *upgrader = (struct upgrade_operator){.world = world};
+    upgrader->next = (struct event){.index = EVENT_NONE, .run = run_next};
+    schedule_next_call(upgrader, 3000000, 9000000);
 }

@@ -5,17 +5,16 @@
 
 #include "tests/simulation/call.h"
 
-struct operator
-{
+struct upgrade_operator {
     struct world *world;
     unsigned endpoint;
-    struct ask ask;
-    bool is_asking; /* the ask is not answered yet */
+    struct call_args args;
+    bool has_open_request; /* the ask is not answered yet */
     struct call *call;
     int64_t gives_up_us;
     struct event next;
 };
 
-void operator_init(struct operator* operator, struct world * world);
+void upgrade_operator_init(struct upgrade_operator *upgrader, struct world *world);
 
 #endif

@@ -2,50 +2,50 @@
 
 #include "server/api/handlers.h"
 
-bool upgrade_ask_is(enum ask_kind kind)
+bool upgrade_request_handles(enum call_kind kind)
 {
-    return (kind >= ASK_START_ROLLOUT && kind <= ASK_CANCEL_DRAIN) || kind >= ASK_FIND;
+    return (kind >= CALL_START_ROLLOUT && kind <= CALL_CANCEL_DRAIN) || kind >= CALL_FIND;
 }
 
-static void fill_time(struct upgrade_ask *upgrade, const struct ask *ask)
+static void fill_time(struct upgrade_request *upgrade, const struct call_args *args)
 {
     google__protobuf__duration__init(&upgrade->time);
-    upgrade->time.seconds = ask->step_ms / 1000;
-    upgrade->time.nanos = (int32_t)(ask->step_ms % 1000) * 1000000;
+    upgrade->time.seconds = args->step_ms / 1000;
+    upgrade->time.nanos = (int32_t)(args->step_ms % 1000) * 1000000;
 }
 
-Quark__Version__V1__RolloutPolicy *upgrade_ask_steps(struct upgrade_ask *upgrade, const struct ask *ask)
+Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request *upgrade, const struct call_args *args)
 {
-    static const uint32_t SHARES[UPGRADE_ASK_STEPS] = {500, 2500, 6000, 10000};
+    static const uint32_t SHARES[UPGRADE_REQUEST_STEPS] = {500, 2500, 6000, 10000};
     Quark__Version__V1__RolloutPolicy *policy = &upgrade->policy;
-    fill_time(upgrade, ask);
-    for (size_t i = 0; i < UPGRADE_ASK_STEPS; i++) {
+    fill_time(upgrade, args);
+    for (size_t i = 0; i < UPGRADE_REQUEST_STEPS; i++) {
         quark__version__v1__rollout_step__init(&upgrade->step[i]);
-        upgrade->step[i].basis_points = (ask->shares == NULL ? SHARES : ask->shares)[i];
+        upgrade->step[i].basis_points = (args->shares == NULL ? SHARES : args->shares)[i];
         upgrade->step[i].time = &upgrade->time;
         upgrade->steps[i] = &upgrade->step[i];
     }
     quark__version__v1__rollout_policy__init(policy);
     policy->steps = upgrade->steps;
-    policy->n_steps = UPGRADE_ASK_STEPS;
-    policy->keep_current = ask->keeps_current;
-    if (ask->service != NULL) {
+    policy->n_steps = UPGRADE_REQUEST_STEPS;
+    policy->keep_current = args->keeps_current;
+    if (args->service != NULL) {
         policy->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
     }
-    if (ask->rolls_back) {
+    if (args->rolls_back) {
         policy->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
     }
     return policy;
 }
 
-static void fill_start(struct upgrade_ask *upgrade, struct ask *ask)
+static void fill_start(struct upgrade_request *upgrade, struct call_args *args)
 {
-    const Quark__Version__V1__RolloutPolicy *policy = upgrade_ask_steps(upgrade, ask);
+    const Quark__Version__V1__RolloutPolicy *policy = upgrade_request_steps(upgrade, args);
     Quark__Version__V1__Rollout *rollout = &upgrade->rollout;
     quark__version__v1__start_rollout_request__init(&upgrade->request.start);
     quark__version__v1__rollout__init(rollout);
     quark__version__v1__rollout_type__init(&upgrade->type);
-    upgrade->type.actor_type = ask->key;
+    upgrade->type.actor_type = args->key;
     upgrade->types[0] = &upgrade->type;
     rollout->target_version = upgrade->version;
     rollout->actor_types = upgrade->types;
@@ -54,98 +54,99 @@ static void fill_start(struct upgrade_ask *upgrade, struct ask *ask)
     rollout->steps = policy->steps;
     rollout->n_steps = policy->n_steps;
     upgrade->request.start.rollout = rollout;
-    upgrade->request.start.replace = ask->service != NULL;
-    upgrade->request.start.request_id = ask->request_id;
+    upgrade->request.start.replace = args->service != NULL;
+    upgrade->request.start.request_id = args->request_id;
 }
 
-static void fill_find(struct upgrade_ask *upgrade, struct ask *ask)
+static void fill_find(struct upgrade_request *upgrade, struct call_args *args)
 {
     Quark__Version__V1__FindCompatibleSilosRequest *find = &upgrade->request.find;
     quark__version__v1__find_compatible_silos_request__init(find);
-    find->actor_type = ask->key;
-    find->actor_id = ask->actor_id;
-    find->caller = ask->caller;
-    find->silo_id = ask->asking_silo;
-    if (ask->has_version) {
+    find->actor_type = args->key;
+    find->actor_id = args->actor_id;
+    find->caller = args->caller;
+    find->silo_id = args->asking_silo;
+    if (args->has_version) {
         find->version = upgrade->version;
-        find->mode = ask->is_strict ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT
-                                    : QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD;
+        find->mode = args->is_strict ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT
+                                     : QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD;
     }
 }
 
-static void fill_drain(struct upgrade_ask *upgrade, struct ask *ask)
+static void fill_drain(struct upgrade_request *upgrade, struct call_args *args)
 {
     Quark__Version__V1__DrainSiloRequest *drain = &upgrade->request.drain;
     quark__version__v1__drain_silo_request__init(drain);
-    drain->silo_id = ask->key;
-    drain->incarnation = ask->incarnation;
-    drain->careful = ask->is_careful;
-    drain->force = ask->is_forced;
-    drain->by_release = ask->is_by_release;
+    drain->silo_id = args->key;
+    drain->incarnation = args->incarnation;
+    drain->careful = args->is_careful;
+    drain->force = args->is_forced;
+    drain->by_release = args->is_by_release;
     drain->timeout = &upgrade->time;
-    drain->request_id = ask->request_id;
+    drain->request_id = args->request_id;
 }
 
-void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
+void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args)
 {
-    fill_time(upgrade, ask);
-    (ask->service == NULL ? ask_version : ask_build_id)(upgrade->version, ask->minor);
-    switch (ask->kind) {
-    case ASK_START_ROLLOUT: fill_start(upgrade, ask); break;
-    case ASK_CONTROL_ROLLOUT:
+    fill_time(upgrade, args);
+    (args->service == NULL ? format_version : format_build_id)(upgrade->version, args->minor);
+    switch (args->kind) {
+    case CALL_START_ROLLOUT: fill_start(upgrade, args); break;
+    case CALL_CONTROL_ROLLOUT:
         quark__version__v1__control_rollout_request__init(&upgrade->request.control);
-        upgrade->request.control.actor_type = ask->key;
-        upgrade->request.control.action = (Quark__Version__V1__RolloutAction)ask->action;
-        upgrade->request.control.gradually = ask->is_careful;
-        upgrade->request.control.if_match = ask->if_match;
-        upgrade->request.control.request_id = ask->request_id;
+        upgrade->request.control.actor_type = args->key;
+        upgrade->request.control.action = (Quark__Version__V1__RolloutAction)args->action;
+        upgrade->request.control.gradually = args->is_careful;
+        upgrade->request.control.if_match = args->if_match;
+        upgrade->request.control.request_id = args->request_id;
         break;
-    case ASK_CONTROL_BUILD:
+    case CALL_CONTROL_BUILD:
         quark__version__v1__control_build_request__init(&upgrade->request.build);
-        upgrade->request.build.service = upgrade->request.build.why = ask->key;
+        upgrade->request.build.service = upgrade->request.build.why = args->key;
         upgrade->request.build.build = upgrade->version;
-        upgrade->request.build.action = (Quark__Version__V1__BuildAction)ask->action;
-        upgrade->request.build.gradually = ask->is_careful;
-        upgrade->request.build.request_id = ask->request_id;
+        upgrade->request.build.action = (Quark__Version__V1__BuildAction)args->action;
+        upgrade->request.build.gradually = args->is_careful;
+        upgrade->request.build.request_id = args->request_id;
         break;
-    case ASK_DRAIN: fill_drain(upgrade, ask); break;
-    case ASK_CANCEL_DRAIN:
+    case CALL_DRAIN: fill_drain(upgrade, args); break;
+    case CALL_CANCEL_DRAIN:
         quark__version__v1__cancel_drain_request__init(&upgrade->request.cancel);
-        upgrade->request.cancel.silo_id = ask->key;
-        upgrade->request.cancel.request_id = ask->request_id;
+        upgrade->request.cancel.silo_id = args->key;
+        upgrade->request.cancel.request_id = args->request_id;
         break;
-    case ASK_CHECK_STOP:
+    case CALL_CHECK_STOP:
         quark__version__v1__check_stop_request__init(&upgrade->request.check_stop);
-        upgrade->silo_ids[0] = ask->key;
+        upgrade->silo_ids[0] = args->key;
         upgrade->request.check_stop.silo_ids = upgrade->silo_ids;
         upgrade->request.check_stop.n_silo_ids = 1;
         break;
-    case ASK_LIST_VERSIONS: quark__version__v1__list_versions_request__init(&upgrade->request.list_versions); break;
-    case ASK_LIST_SERVICES:
+    case CALL_LIST_VERSIONS: quark__version__v1__list_versions_request__init(&upgrade->request.list_versions); break;
+    case CALL_LIST_SERVICES:
         quark__version__v1__list_services_request__init(&upgrade->request.list_services);
-        upgrade->request.list_services.name = ask->key;
-        upgrade->request.list_services.linearizable = ask->linearizable;
+        upgrade->request.list_services.name = args->key;
+        upgrade->request.list_services.linearizable = args->linearizable;
         break;
-    case ASK_CHECK_READY:
+    case CALL_CHECK_READY:
         quark__version__v1__check_silo_ready_request__init(&upgrade->request.check_ready);
-        upgrade->request.check_ready.silo_id = ask->key;
+        upgrade->request.check_ready.silo_id = args->key;
         break;
-    default: fill_find(upgrade, ask); break;
+    default: fill_find(upgrade, args); break;
     }
 }
 
-void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct api *api, qvt_rpc_unary *unary)
+void upgrade_request_dispatch(const struct upgrade_request *upgrade, enum call_kind kind, struct api *api,
+                              qvt_rpc_unary *unary)
 {
     switch (kind) {
-    case ASK_START_ROLLOUT: handle_start_rollout(api, unary, &upgrade->request.start); break;
-    case ASK_CONTROL_ROLLOUT: handle_control_rollout(api, unary, &upgrade->request.control); break;
-    case ASK_CONTROL_BUILD: handle_control_build(api, unary, &upgrade->request.build); break;
-    case ASK_DRAIN: handle_drain_silo(api, unary, &upgrade->request.drain); break;
-    case ASK_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
-    case ASK_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;
-    case ASK_LIST_VERSIONS: handle_list_versions(api, unary, &upgrade->request.list_versions); break;
-    case ASK_LIST_SERVICES: handle_list_services(api, unary, &upgrade->request.list_services); break;
-    case ASK_CHECK_READY: handle_check_silo_ready(api, unary, &upgrade->request.check_ready); break;
+    case CALL_START_ROLLOUT: handle_start_rollout(api, unary, &upgrade->request.start); break;
+    case CALL_CONTROL_ROLLOUT: handle_control_rollout(api, unary, &upgrade->request.control); break;
+    case CALL_CONTROL_BUILD: handle_control_build(api, unary, &upgrade->request.build); break;
+    case CALL_DRAIN: handle_drain_silo(api, unary, &upgrade->request.drain); break;
+    case CALL_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
+    case CALL_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;
+    case CALL_LIST_VERSIONS: handle_list_versions(api, unary, &upgrade->request.list_versions); break;
+    case CALL_LIST_SERVICES: handle_list_services(api, unary, &upgrade->request.list_services); break;
+    case CALL_CHECK_READY: handle_check_silo_ready(api, unary, &upgrade->request.check_ready); break;
     default: handle_find_compatible_silos(api, unary, &upgrade->request.find); break;
     }
 }

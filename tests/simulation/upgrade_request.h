@@ -6,10 +6,10 @@
 
 struct api;
 
-#define UPGRADE_ASK_STEPS 4u
+#define UPGRADE_REQUEST_STEPS 4u
 
 /* A request with what it points to. It must not move. */
-struct upgrade_ask {
+struct upgrade_request {
     union {
         Quark__Version__V1__StartRolloutRequest start;
         Quark__Version__V1__ControlRolloutRequest control;
@@ -26,20 +26,21 @@ struct upgrade_ask {
     Quark__Version__V1__RolloutPolicy policy;
     Quark__Version__V1__RolloutType type;
     Quark__Version__V1__RolloutType *types[1];
-    Quark__Version__V1__RolloutStep step[UPGRADE_ASK_STEPS];
-    Quark__Version__V1__RolloutStep *steps[UPGRADE_ASK_STEPS];
+    Quark__Version__V1__RolloutStep step[UPGRADE_REQUEST_STEPS];
+    Quark__Version__V1__RolloutStep *steps[UPGRADE_REQUEST_STEPS];
     Google__Protobuf__Duration time;
     char *silo_ids[1];
     char version[16];
 };
 
-bool upgrade_ask_is(enum ask_kind kind);
+bool upgrade_request_handles(enum call_kind kind);
 
 /* The steps of the ask, for a policy. They are in `upgrade`. */
-Quark__Version__V1__RolloutPolicy *upgrade_ask_steps(struct upgrade_ask *upgrade, const struct ask *ask);
+Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request *upgrade, const struct call_args *args);
 
 /* The request borrows from the ask. */
-void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask);
-void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct api *api, qvt_rpc_unary *unary);
+void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args);
+void upgrade_request_dispatch(const struct upgrade_request *upgrade, enum call_kind kind, struct api *api,
+                              qvt_rpc_unary *unary);
 
 #endif

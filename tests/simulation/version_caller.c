@@ -5,148 +5,148 @@
 
 #include "tests/simulation/world.h"
 
-enum { CALL_US = 700000, ACTORS = 10000 };
+enum { CALL_TIMEOUT_US = 700000, ACTORS = 10000 };
 
-static int64_t now(const struct asker *asker)
+static int64_t now(const struct version_caller *caller)
 {
-    return asker->world->timeline.now_us;
+    return caller->world->timeline.now_us;
 }
 
-bool asker_query_takes(const struct asker_query *query, unsigned build)
+bool version_query_accepts(const struct version_query *query, unsigned build)
 {
-    const unsigned offered = ask_build_minor(build);
+    const unsigned offered = build_minor_of(build);
     return query->is_strict ? offered == query->minor : offered >= query->minor;
 }
 
 /* ---- finds ---- */
 
-static void on_found(void *data, const struct ask *ask, const struct reply *reply)
+static void on_found(void *data, const struct call_args *args, const struct reply *reply)
 {
-    struct asker *asker = data;
-    (void)ask;
-    asker->call = NULL;
+    struct version_caller *caller = data;
+    (void)args;
+    caller->call = NULL;
     if (reply->status == QVT_OK) {
-        need_judge_found(&asker->world->needs, asker, reply);
-        asker->asks_us = now(asker) + dice_between(&asker->world->dice, asker->pause_us / 2, asker->pause_us);
+        need_judge_found(&caller->world->needs, caller, reply);
+        caller->asks_us = now(caller) + dice_between(&caller->world->dice, caller->pause_us / 2, caller->pause_us);
     }
 }
 
 /* A silo gives its id as its name, or gives the id beside the name of its program. */
-static void find(struct asker *asker)
+static void send_find(struct version_caller *caller)
 {
-    struct world *world = asker->world;
+    struct world *world = caller->world;
     struct tracker *tracker = world_any_tracker(world);
-    struct ask ask = {
-        .kind = ASK_FIND, .has_version = true, .minor = asker->query.minor, .is_strict = asker->query.is_strict};
-    ask.key[0] = ask_first_type(asker->query.team->deployment.types);
-    (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&world->dice, ACTORS));
+    struct call_args args = {
+        .kind = CALL_FIND, .has_version = true, .minor = caller->query.minor, .is_strict = caller->query.is_strict};
+    args.key[0] = first_type_name(caller->query.team->deployment.types);
+    (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&world->dice, ACTORS));
 
-    memcpy(ask.caller, asker->name, sizeof ask.caller);
-    if (asker->pod != NULL && asker->pod->silo.minor % 2 == 1) {
-        (void)snprintf(ask.caller, sizeof ask.caller, "program");
-        memcpy(ask.asking_silo, asker->name, sizeof ask.asking_silo);
+    memcpy(args.caller, caller->name, sizeof args.caller);
+    if (caller->pod != NULL && caller->pod->silo.minor % 2 == 1) {
+        (void)snprintf(args.caller, sizeof args.caller, "program");
+        memcpy(args.asking_silo, caller->name, sizeof args.asking_silo);
     }
 
-    asker->tracker = tracker;
-    asker->boot = tracker->boot;
-    asker->call = call_new(world, tracker, &ask, CALL_US, on_found, asker);
+    caller->tracker = tracker;
+    caller->process = tracker->process;
+    caller->call = call_new(world, tracker, &args, CALL_TIMEOUT_US, on_found, caller);
 }
 
 /* ---- queries ---- */
 
-static void set_query(struct asker *asker, struct asker_query query)
+static void set_query(struct version_caller *caller, struct version_query query)
 {
     static const int64_t PAUSES_US[] = {2000000, 8000000, 25000000, 150000000};
-    call_cancel(asker->call);
-    asker->call = NULL;
-    asker->query = query;
-    asker->since_us = asker->asks_us = now(asker);
-    asker->pause_us = PAUSES_US[dice_roll(&asker->world->dice, sizeof PAUSES_US / sizeof PAUSES_US[0])];
-    need_judge_new_query(&asker->world->needs, asker);
+    call_cancel(caller->call);
+    caller->call = NULL;
+    caller->query = query;
+    caller->since_us = caller->asks_us = now(caller);
+    caller->pause_us = PAUSES_US[dice_roll(&caller->world->dice, sizeof PAUSES_US / sizeof PAUSES_US[0])];
+    need_judge_new_query(&caller->world->needs, caller);
 
     if (query.team != NULL) {
-        world_trace(asker->world, "%s asks %s for 1.%u.0, %s", asker->name, query.team->service, query.minor,
+        world_trace(caller->world, "%s asks %s for 1.%u.0, %s", caller->name, query.team->service, query.minor,
                     query.is_strict ? "STRICT" : "BACKWARD");
     }
 }
 
 /* It names the version of one of the team's last three builds. */
-static struct asker_query pick_query(struct world *world, const struct team *team)
+static struct version_query pick_query(struct world *world, const struct team *team)
 {
     const unsigned age = dice_roll(&world->dice, team->builds < 3 ? team->builds : 3);
-    const bool is_strict = dice_mille(&world->dice, 700);
-    return (struct asker_query){team, ask_build_minor(team->builds - 1 - age), is_strict};
+    const bool is_strict = dice_per_mille(&world->dice, 700);
+    return (struct version_query){team, build_minor_of(team->builds - 1 - age), is_strict};
 }
 
 /* Half of the queries of a program stay for the whole story. */
-static void follow_program(struct asker *asker)
+static void update_program_query(struct version_caller *caller)
 {
-    struct world *world = asker->world;
-    if (asker->changes_us > now(asker) || world->calm) {
+    struct world *world = caller->world;
+    if (caller->changes_us > now(caller) || world->faults_are_over) {
         return;
     }
 
-    set_query(asker, pick_query(world, &world->teams[dice_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
-    asker->changes_us = INT64_MAX;
-    if (dice_mille(&world->dice, 500)) {
-        asker->changes_us = now(asker) + dice_between(&world->dice, 10000000, 80000000);
+    set_query(caller, pick_query(world, &world->teams[dice_per_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
+    caller->changes_us = INT64_MAX;
+    if (dice_per_mille(&world->dice, 500)) {
+        caller->changes_us = now(caller) + dice_between(&world->dice, 10000000, 80000000);
     }
 }
 
 /* Each process of a pod is a new caller. It begins to ask when it has registered. */
-static void follow_pod(const struct askers *askers, struct asker *asker)
+static void update_pod_query(const struct version_callers *callers, struct version_caller *caller)
 {
-    const struct silo *silo = &asker->pod->silo;
-    const bool runs = pod_runs(asker->pod) && silo->incarnation != 0;
-    if (asker->query.team != NULL && (!runs || silo->started_us > asker->since_us)) {
-        set_query(asker, (struct asker_query){.team = NULL});
+    const struct silo *silo = &caller->pod->silo;
+    const bool runs = pod_runs(caller->pod) && silo->incarnation != 0;
+    if (caller->query.team != NULL && (!runs || silo->started_us > caller->since_us)) {
+        set_query(caller, (struct version_query){.team = NULL});
     }
 
-    if (asker->query.team == NULL && runs && askers->queries[silo->minor].team != NULL) {
-        (void)snprintf(asker->name, sizeof asker->name, "%.7s", silo->id);
-        set_query(asker, askers->queries[silo->minor]);
+    if (caller->query.team == NULL && runs && callers->queries[silo->minor].team != NULL) {
+        (void)snprintf(caller->name, sizeof caller->name, "%.7s", silo->id);
+        set_query(caller, callers->queries[silo->minor]);
     }
 }
 
 /* A new build of `front` mostly calls `orders`. */
-static void follow_builds(struct askers *askers)
+static void assign_build_queries(struct version_callers *callers)
 {
-    struct world *world = askers->world;
-    for (; askers->builds < world->teams[TEAM_FRONT].builds; askers->builds++) {
-        if (dice_mille(&world->dice, 800)) {
-            askers->queries[askers->builds] = pick_query(world, &world->teams[TEAM_ORDERS]);
+    struct world *world = callers->world;
+    for (; callers->builds < world->teams[TEAM_FRONT].builds; callers->builds++) {
+        if (dice_per_mille(&world->dice, 800)) {
+            callers->queries[callers->builds] = pick_query(world, &world->teams[TEAM_ORDERS]);
         }
     }
 }
 
-void askers_turn(struct askers *askers)
+void version_callers_turn(struct version_callers *callers)
 {
-    follow_builds(askers);
-    for (struct asker *asker = askers->list; asker < askers->list + ASKERS; asker++) {
-        if (asker->pod == NULL) {
-            follow_program(asker);
+    assign_build_queries(callers);
+    for (struct version_caller *caller = callers->list; caller < callers->list + VERSION_CALLERS; caller++) {
+        if (caller->pod == NULL) {
+            update_program_query(caller);
         } else {
-            follow_pod(askers, asker);
+            update_pod_query(callers, caller);
         }
 
-        const bool is_stopped = asker->pod != NULL && asker->pod->silo.stopped_us > now(asker);
-        if (asker->query.team != NULL && asker->call == NULL && asker->asks_us <= now(asker) && !is_stopped) {
-            find(asker);
+        const bool is_stopped = caller->pod != NULL && caller->pod->silo.stopped_until_us > now(caller);
+        if (caller->query.team != NULL && caller->call == NULL && caller->asks_us <= now(caller) && !is_stopped) {
+            send_find(caller);
         }
     }
 }
 
-void askers_init(struct askers *askers, struct world *world)
+void version_callers_init(struct version_callers *callers, struct world *world)
 {
-    *askers = (struct askers){.world = world};
-    for (unsigned i = 0; i < ASKERS; i++) {
-        struct asker *asker = &askers->list[i];
-        asker->world = world;
-        if (i < ASKER_PROGRAMS) {
-            (void)snprintf(asker->name, sizeof asker->name, "c%u", i);
-            asker->changes_us = now(asker) + dice_between(&world->dice, 0, 20000000 + 60000000 * (int64_t)i);
+    *callers = (struct version_callers){.world = world};
+    for (unsigned i = 0; i < VERSION_CALLERS; i++) {
+        struct version_caller *caller = &callers->list[i];
+        caller->world = world;
+        if (i < VERSION_CALLER_PROGRAMS) {
+            (void)snprintf(caller->name, sizeof caller->name, "c%u", i);
+            caller->changes_us = now(caller) + dice_between(&world->dice, 0, 20000000 + 60000000 * (int64_t)i);
         } else {
-            asker->pod = &world->teams[TEAM_FRONT].deployment.pods[i - ASKER_PROGRAMS];
+            caller->pod = &world->teams[TEAM_FRONT].deployment.pods[i - VERSION_CALLER_PROGRAMS];
         }
     }
 }

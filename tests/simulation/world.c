@@ -9,14 +9,14 @@
 
 #define BEGIN_US INT64_C(1769731200000000)
 #define STORY_US INT64_C(40000000)
-#define CALM_US INT64_C(25000000)
+#define SETTLE_US INT64_C(25000000)
 #define PROBE_US INT64_C(6000000)
 #define QUIET_US INT64_C(3000000) /* without a change: then all have heard of the last one */
 #define ACT_US INT64_C(400000)    /* between two acts of silos, about */
 
 /* Some stories are slow, because trackers count finds for 10 minutes before they call a version retirable. */
 #define SLOW_SEEDS 50u
-#define SLOWNESS 26u
+#define SLOW_TIME_SCALE 26u
 
 /* A release has faults for the first time. It must end within the second time. An operator gives up a bad one after the third. */
 #define RELEASE_US INT64_C(120000000)
@@ -33,9 +33,9 @@
 #define CALLERS_US INT64_C(300000000)
 #define CALLERS_TURN_US INT64_C(250000)
 
-#define PEACEFUL_SEEDS 8u  /* one of so many stories with homes has no faults */
-#define AUTOMATIC_SEEDS 3u /* one of so many releases has its steps in the policy */
-#define SENDER_SEEDS 3u    /* one of so many stories of services has senders and unreachable builds */
+#define FAULT_FREE_SEEDS 8u  /* one of so many stories with homes has no faults */
+#define AUTOMATIC_SEEDS 3u   /* one of so many releases has its steps in the policy */
+#define UNREACHABLE_SEEDS 3u /* one of so many stories of services has senders and unreachable builds */
 
 enum { ETAG_FIELD = 20 };
 
@@ -44,7 +44,7 @@ enum { ETAG_FIELD = 20 };
 int64_t world_delay_us(struct world *world, unsigned tracker)
 {
     int64_t usual_us = world->delay_us[tracker];
-    if (!world->calm && dice_mille(&world->dice, 10)) {
+    if (!world->faults_are_over && dice_per_mille(&world->dice, 10)) {
         return dice_between(&world->dice, usual_us, usual_us + 500000);
     }
     return dice_between(&world->dice, usual_us / 2, usual_us * 2);
@@ -61,12 +61,12 @@ struct tracker *world_any_tracker(struct world *world)
     return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
 }
 
-bool world_loses(struct world *world)
+bool world_loses_message(struct world *world)
 {
-    return world->loss_mille > 0 && dice_mille(&world->dice, world->loss_mille);
+    return world->loss_per_mille > 0 && dice_per_mille(&world->dice, world->loss_per_mille);
 }
 
-static void print_moment(const struct world *world)
+static void print_time(const struct world *world)
 {
     printf("%10.6f ", (double)(world->timeline.now_us - world->begin_us) / 1e6);
 }
@@ -75,7 +75,7 @@ void world_trace(struct world *world, const char *format, ...)
 {
     va_list arguments;
     if (world->tracing) {
-        print_moment(world);
+        print_time(world);
         va_start(arguments, format);
         vprintf(format, arguments);
         va_end(arguments);
@@ -97,9 +97,9 @@ void world_broken(struct world *world, const char *format, ...)
 void world_tracker_gone(struct world *world, struct tracker *tracker)
 {
     upgrade_judge_tracker_gone(&world->upgrades, tracker);
-    for (unsigned i = 0; i < world->follower_count; i++) {
-        if (world->followers[i].tracker == tracker) {
-            follower_cut(&world->followers[i]);
+    for (unsigned i = 0; i < world->watch_count; i++) {
+        if (world->watches[i].tracker == tracker) {
+            watch_client_disconnect(&world->watches[i]);
         }
     }
 }
@@ -140,17 +140,17 @@ static void on_changed(void *data)
     struct world *world = data;
     decision_judge_changed(&world->decisions);
     if (world->has_release) {
-        build_judge_changed(&world->builds);
+        auto_rollout_judge_changed(&world->auto_rollouts);
     }
     for (unsigned i = 0; i < world->tracker_count; i++) {
-        link_news(&world->trackers[i].link);
+        store_link_notify(&world->trackers[i].link);
     }
 }
 
 static bool on_append(void *data, struct change *change)
 {
     struct world *world = data;
-    judge_append(&world->judge, change);
+    log_judge_append(&world->log_judge, change);
     upgrade_judge_append(&world->upgrades, change);
     if (world->has_homes) {
         homes_judge_append(&world->homes, change);
@@ -158,28 +158,28 @@ static bool on_append(void *data, struct change *change)
     if (world->has_release) {
         release_judge_append(&world->releases, change);
         decision_judge_append(&world->decisions, change);
-        build_judge_append(&world->builds, change);
+        auto_rollout_judge_append(&world->auto_rollouts, change);
     }
     if (world->has_services) {
         service_judge_append(&world->services, change);
         decision_judge_append_services(&world->decisions, change);
     }
-    if (world->has_callers) {
+    if (world->has_version_callers) {
         need_judge_append(&world->needs, change);
     }
     return world->broken[0] == '\0';
 }
 
-static void on_forgotten(void *data)
+static void on_cluster_deleted(void *data)
 {
     struct world *world = data;
-    judge_forgotten(&world->judge);
+    log_judge_cluster_deleted(&world->log_judge);
 }
 
-static void on_reset(void *data)
+static void on_new_store_id(void *data)
 {
     struct world *world = data;
-    judge_reset(&world->judge);
+    log_judge_new_store_id(&world->log_judge);
     world->is_loss_unnoticed = false;
 }
 
@@ -188,9 +188,9 @@ static void on_reset(void *data)
 static void set_limits(struct world *world)
 {
     world->limits = (struct cluster_limits)CLUSTER_LIMITS_DEFAULT;
-    world->limits.history_changes = dice_mille(&world->dice, 500) ? 300 : 1000;
+    world->limits.history_changes = dice_per_mille(&world->dice, 500) ? 300 : 1000;
     world->limits.dead_silos = 1 + dice_roll(&world->dice, 4);
-    world->limits.bulk_silos = dice_mille(&world->dice, 500) ? 1000 : 1 + dice_roll(&world->dice, 3);
+    world->limits.bulk_silos = dice_per_mille(&world->dice, 500) ? 1000 : 1 + dice_roll(&world->dice, 3);
     world->limits.lease_default_ms = 3000;
     world->limits.preserve_max_us = 15000000;
 }
@@ -202,85 +202,85 @@ static void set_network(struct world *world)
     for (unsigned i = 0; i < WORLD_TRACKERS; i++) {
         world->delay_us[i] = delay_us;
     }
-    if (dice_mille(&world->dice, 400)) {
+    if (dice_per_mille(&world->dice, 400)) {
         world->delay_us[0] += 2000;
     }
-    world->loss_mille = dice_mille(&world->dice, 600) ? dice_roll(&world->dice, 30) : 0;
+    world->loss_per_mille = dice_per_mille(&world->dice, 600) ? dice_roll(&world->dice, 30) : 0;
 }
 
-static void begin(struct world *world, uint64_t seed, enum story story, bool tracing)
+static void init_world(struct world *world, uint64_t seed, enum story story, bool tracing)
 {
     memset(world, 0, sizeof *world);
     world->tracing = tracing;
     world->has_homes = story == STORY_HOMES;
     world->has_release = story == STORY_RELEASE;
     world->has_services = story == STORY_SERVICES;
-    world->has_senders = world->has_services && seed % SENDER_SEEDS == 0;
-    world->has_callers = story == STORY_CALLERS;
-    world->has_teams = world->has_services || world->has_callers;
+    world->has_retrying_callers = world->has_services && seed % UNREACHABLE_SEEDS == 0;
+    world->has_version_callers = story == STORY_CALLERS;
+    world->has_teams = world->has_services || world->has_version_callers;
     world->needs.world = world->reach.world = world;
-    world->releases.world = world->decisions.world = world->builds.world = world->services.world = world;
+    world->releases.world = world->decisions.world = world->auto_rollouts.world = world->services.world = world;
     dice_init(&world->dice, seed);
     dice_init(&world->fault_dice, entropy_u64(&world->dice.entropy));
     dice_init(&world->tokens, ~seed);
-    judge_init(&world->judge, world);
+    log_judge_init(&world->log_judge, world);
     upgrade_judge_init(&world->upgrades, world);
-    world->slowness = seed % SLOW_SEEDS == 0 && story == STORY_PLAIN ? SLOWNESS : 1;
+    world->time_scale = seed % SLOW_SEEDS == 0 && story == STORY_PLAIN ? SLOW_TIME_SCALE : 1;
     world->timeline.now_us = world->begin_us = BEGIN_US;
-    server_init(&world->server);
-    world->server.on_changed = on_changed;
-    world->server.on_append = on_append;
-    world->server.on_reset = on_reset;
-    world->server.on_forgotten = on_forgotten;
-    world->server.data = world;
-    world->server.clock_us = dice_between(&world->dice, -3000000, 3000000);
-    world->server.lag_us = dice_between(&world->dice, 100, 200000);
+    store_model_init(&world->store);
+    world->store.on_changed = on_changed;
+    world->store.on_append = on_append;
+    world->store.on_new_store_id = on_new_store_id;
+    world->store.on_cluster_deleted = on_cluster_deleted;
+    world->store.data = world;
+    world->store.clock_offset_us = dice_between(&world->dice, -3000000, 3000000);
+    world->store.lag_us = dice_between(&world->dice, 100, 200000);
     set_limits(world);
     set_network(world);
-    world->loses_data = dice_mille(&world->dice, 300);
+    world->loses_data = dice_per_mille(&world->dice, 300);
     world->deletes = seed % 4 == 0;
     world->tracker_count = 1 + dice_roll(&world->dice, WORLD_TRACKERS);
     world->silo_count = 2 + dice_roll(&world->dice, WORLD_SILOS - 1);
-    world->follower_count = 1 + dice_roll(&world->dice, WORLD_FOLLOWERS);
+    world->watch_count = 1 + dice_roll(&world->dice, WORLD_WATCHES);
     world->admin_count = 1 + dice_roll(&world->dice, WORLD_ADMINS);
-    world->operator_count = world->slowness > 1 ? WORLD_OPERATORS : dice_roll(&world->dice, WORLD_OPERATORS + 1);
-    world->caller_count = 1 + dice_roll(&world->dice, WORLD_CALLERS);
-    world->cache_ttl_ms = dice_mille(&world->dice, 500) ? 10000 : 3000;
+    world->operator_count = world->time_scale > 1 ? WORLD_OPERATORS : dice_roll(&world->dice, WORLD_OPERATORS + 1);
+    world->caching_caller_count = 1 + dice_roll(&world->dice, WORLD_CACHING_CALLERS);
+    world->cache_ttl_ms = dice_per_mille(&world->dice, 500) ? 10000 : 3000;
 }
 
 /* In a peaceful story only operators act, so no message may get lost. */
-static void plan_homes(struct world *world, bool is_peaceful)
+static void plan_homes(struct world *world, bool is_fault_free)
 {
     world->limits.home_lease_ms = 3000;
     world->limits.move_overdue_us = 4000000;
-    world->limits.moves_from = world->limits.moves_to = dice_mille(&world->dice, 300) ? 128 : HOME_SLOTS;
-    world->silo_count = world->follower_count = 2 + dice_roll(&world->dice, WORLD_FOLLOWERS - 1);
+    world->limits.moves_from = world->limits.moves_to = dice_per_mille(&world->dice, 300) ? 128 : HOME_SLOTS;
+    world->silo_count = world->watch_count = 2 + dice_roll(&world->dice, WORLD_WATCHES - 1);
     world->operator_count = WORLD_OPERATORS;
     world->admin_count = 1;
-    world->caller_count = 0;
-    world->loses_data = dice_mille(&world->dice, 500);
-    world->deletes &= !is_peaceful;
-    world->server.lag_us *= 10; /* so that a fail-over loses whole moves */
-    world->homes.may_lose_messages = !is_peaceful;
+    world->caching_caller_count = 0;
+    world->loses_data = dice_per_mille(&world->dice, 500);
+    world->deletes &= !is_fault_free;
+    world->store.lag_us *= 10; /* so that a fail-over loses whole moves */
+    world->homes.may_lose_messages = !is_fault_free;
     homes_judge_init(&world->homes, world);
 }
 
 /* The admin rests until the end, because its policies would change what a step needs. */
 static void plan_pods(struct world *world)
 {
-    world->limits.lease_default_ms = dice_mille(&world->dice, 500) ? 3000 : 6000;
-    world->silo_count = world->operator_count = world->caller_count = 0;
-    world->admin_count = world->follower_count = 1;
+    world->limits.lease_default_ms = dice_per_mille(&world->dice, 500) ? 3000 : 6000;
+    world->silo_count = world->operator_count = world->caching_caller_count = 0;
+    world->admin_count = world->watch_count = 1;
     world->quiet_until_us = INT64_MAX;
-    world->loses_data = dice_mille(&world->dice, 600);
+    world->loses_data = dice_per_mille(&world->dice, 600);
     world->deletes = false;
-    if (dice_mille(&world->dice, 700)) {
-        world->server.lag_us = dice_between(&world->dice, 3000000, 12000000); /* so that a fail-over loses decisions */
+    if (dice_per_mille(&world->dice, 700)) {
+        world->store.lag_us = dice_between(&world->dice, 3000000, 12000000); /* so that a fail-over loses decisions */
     }
-    world->slowness = 2;
+    world->time_scale = 2;
 }
 
-static void populate(struct world *world)
+static void start_participants(struct world *world)
 {
     for (unsigned i = 0; i < world->tracker_count; i++) {
         tracker_init(&world->trackers[i], world, i);
@@ -289,20 +289,20 @@ static void populate(struct world *world)
     for (unsigned i = 0; !world->has_homes && i < world->silo_count; i++) {
         silo_init(&world->silos[i], world, i);
     }
-    for (unsigned i = 0; i < world->follower_count; i++) {
-        follower_init(&world->followers[i], world, i);
+    for (unsigned i = 0; i < world->watch_count; i++) {
+        watch_client_init(&world->watches[i], world, i);
         if (world->has_homes) {
             homed_silo_init(&world->homed_silos[i], world, i);
         }
     }
     for (unsigned i = 0; i < world->admin_count; i++) {
-        admin_init(&world->admins[i], world);
+        policy_admin_init(&world->admins[i], world);
     }
     for (unsigned i = 0; i < world->operator_count; i++) {
-        operator_init(&world->operators[i], world);
+        upgrade_operator_init(&world->operators[i], world);
     }
-    for (unsigned i = 0; i < world->caller_count; i++) {
-        caller_init(&world->callers[i], world, i);
+    for (unsigned i = 0; i < world->caching_caller_count; i++) {
+        caching_caller_init(&world->caching_callers[i], world, i);
     }
     faults_init(&world->faults, world);
 }
@@ -313,20 +313,20 @@ static void run_until(struct world *world, int64_t until_us)
 }
 
 /* Silos act on their own account all along. */
-static void run_acting(struct world *world, int64_t until_us)
+static void run_with_silo_writes(struct world *world, int64_t until_us)
 {
     while (world->broken[0] == '\0' && world->timeline.now_us < until_us) {
-        run_until(world, world->timeline.now_us + dice_between(&world->dice, 0, 2 * ACT_US * world->slowness));
-        silo_act(&world->silos[dice_roll(&world->dice, world->silo_count)]);
+        run_until(world, world->timeline.now_us + dice_between(&world->dice, 0, 2 * ACT_US * world->time_scale));
+        silo_send_random_write(&world->silos[dice_roll(&world->dice, world->silo_count)]);
     }
 }
 
 /* Rule: no replica is starved. */
-static void probe(struct world *world)
+static void check_trackers_commit(struct world *world)
 {
-    world->ending = true;
+    world->is_ending = true;
     for (unsigned i = 0; i < world->tracker_count && world->broken[0] == '\0'; i++) {
-        admin_probe(&world->admins[0], i);
+        policy_admin_check_write(&world->admins[0], i);
         run_until(world, world->timeline.now_us + PROBE_US);
     }
 }
@@ -336,19 +336,19 @@ static void check_end(struct world *world)
     if (world->has_homes) {
         homes_judge_end(&world->homes);
     }
-    judge_end(&world->judge);
+    log_judge_end(&world->log_judge);
     for (unsigned i = 0; i < world->tracker_count; i++) {
-        if (!position_equal(&world->trackers[i].head, &world->server.primary.head)) {
+        if (!position_equal(&world->trackers[i].head, &world->store.primary.head)) {
             world_broken(world, "%s stays at revision %" PRIu64 " when nothing is wrong", world->trackers[i].name,
                          world->trackers[i].head.revision);
         }
     }
-    for (unsigned i = 0; i < world->follower_count; i++) {
-        follower_check_view(&world->followers[i]);
+    for (unsigned i = 0; i < world->watch_count; i++) {
+        watch_client_check_view(&world->watches[i]);
     }
 }
 
-static void end(struct world *world)
+static void deinit_world(struct world *world)
 {
     for (unsigned i = 0; world->has_homes && i < world->silo_count; i++) {
         homed_silo_kill(&world->homed_silos[i], 0);
@@ -356,40 +356,40 @@ static void end(struct world *world)
     for (unsigned i = 0; i < world->tracker_count; i++) {
         tracker_deinit(&world->trackers[i]);
     }
-    for (unsigned i = 0; i < world->follower_count; i++) {
-        follower_deinit(&world->followers[i]);
+    for (unsigned i = 0; i < world->watch_count; i++) {
+        watch_client_deinit(&world->watches[i]);
     }
     timeline_deinit(&world->timeline);
-    server_deinit(&world->server);
+    store_model_deinit(&world->store);
 }
 
-static void tell_of_homes(struct world *world, bool is_peaceful)
+static void run_homes_story(struct world *world, bool is_fault_free)
 {
-    plan_homes(world, is_peaceful);
-    populate(world);
-    if (is_peaceful) {
+    plan_homes(world, is_fault_free);
+    start_participants(world);
+    if (is_fault_free) {
         faults_end(&world->faults);
     }
     run_until(world, world->begin_us + STORY_US);
     faults_end(&world->faults);
-    world->ending = true;
-    run_until(world, world->timeline.now_us + CALM_US);
+    world->is_ending = true;
+    run_until(world, world->timeline.now_us + SETTLE_US);
 }
 
-static void tell_of_release(struct world *world, bool is_automatic)
+static void run_release_story(struct world *world, bool is_automatic)
 {
-    struct releaser *releaser = &world->release.releaser;
+    struct release_operator *releaser = &world->release.releaser;
     plan_pods(world);
     release_init(&world->release, world, is_automatic);
-    populate(world);
+    start_participants(world);
     run_until(world, world->begin_us + RELEASE_US);
     faults_end(&world->faults);
-    const int64_t calm_us = world->timeline.now_us;
+    const int64_t faults_ended_us = world->timeline.now_us;
     do {
-        releaser->gives_up = world->timeline.now_us >= calm_us + GIVE_UP_US;
-        run_until(world, world->timeline.now_us + CALM_US);
-    } while (world->broken[0] == '\0' && !releaser_is_done(releaser) && !world->release.is_unguarded &&
-             world->timeline.now_us < calm_us + RELEASE_END_US);
+        releaser->gives_up = world->timeline.now_us >= faults_ended_us + GIVE_UP_US;
+        run_until(world, world->timeline.now_us + SETTLE_US);
+    } while (world->broken[0] == '\0' && !release_operator_is_done(releaser) && !world->release.is_unguarded &&
+             world->timeline.now_us < faults_ended_us + RELEASE_END_US);
     release_judge_end(&world->releases);
     release_end(&world->release);
 }
@@ -399,38 +399,38 @@ static void finish_releases(struct world *world)
     const struct team *teams = world->teams;
     const int64_t until_us = world->timeline.now_us + SERVICES_END_US;
     do {
-        run_until(world, world->timeline.now_us + CALM_US);
+        run_until(world, world->timeline.now_us + SETTLE_US);
     } while (world->broken[0] == '\0' && !(team_is_done(&teams[0]) && team_is_done(&teams[1])) &&
              world->timeline.now_us < until_us);
 
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+    for (unsigned i = 0; i < TEAMS; i++) {
         service_judge_end(&world->services, &teams[i]);
     }
 }
 
-static void tell_of_services(struct world *world)
+static void run_services_story(struct world *world)
 {
     struct team *teams = world->teams;
     plan_pods(world);
     world->limits.gone_after_us = GONE_US;
     team_init(&teams[0], world, 0);
     team_init(&teams[1], world, 1);
-    if (world->has_senders) {
-        senders_init(&world->senders, world);
+    if (world->has_retrying_callers) {
+        retrying_callers_init(&world->retrying_callers, world);
     }
-    populate(world);
+    start_participants(world);
 
     run_until(world, world->begin_us + SERVICES_US);
     faults_end(&world->faults);
     finish_releases(world);
 
     /* No fault can excuse the trackers in this last release. */
-    if (world->has_senders) {
-        team_deploy_bad_build(&teams[dice_roll(&world->dice, SERVICE_JUDGE_TEAMS)]);
+    if (world->has_retrying_callers) {
+        team_deploy_bad_build(&teams[dice_roll(&world->dice, TEAMS)]);
         finish_releases(world);
     }
 
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+    for (unsigned i = 0; i < TEAMS; i++) {
         team_end(&teams[i]);
     }
 }
@@ -438,58 +438,58 @@ static void tell_of_services(struct world *world)
 static void run_with_callers(struct world *world, int64_t until_us)
 {
     while (world->broken[0] == '\0' && world->timeline.now_us < until_us) {
-        askers_turn(&world->askers);
-        for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
-            pipeline_turn(&world->pipelines[i]);
+        version_callers_turn(&world->version_callers);
+        for (unsigned i = 0; i < TEAMS; i++) {
+            teardown_turn(&world->teardowns[i]);
         }
         need_judge_turn(&world->needs);
         run_until(world, world->timeline.now_us + CALLERS_TURN_US);
     }
 }
 
-static void tell_of_callers(struct world *world)
+static void run_callers_story(struct world *world)
 {
     plan_pods(world);
     world->limits.gone_after_us = GONE_US;
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+    for (unsigned i = 0; i < TEAMS; i++) {
         team_init(&world->teams[i], world, i);
-        pipeline_init(&world->pipelines[i], &world->teams[i]);
+        teardown_init(&world->teardowns[i], &world->teams[i]);
     }
-    askers_init(&world->askers, world);
-    populate(world);
+    version_callers_init(&world->version_callers, world);
+    start_participants(world);
 
     run_with_callers(world, world->begin_us + SERVICES_US);
     faults_end(&world->faults);
     run_with_callers(world, world->begin_us + CALLERS_US);
 
-    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+    for (unsigned i = 0; i < TEAMS; i++) {
         team_end(&world->teams[i]);
     }
 }
 
 void world_run(struct world *world, uint64_t seed, enum story story, bool tracing)
 {
-    begin(world, seed, story, tracing);
+    init_world(world, seed, story, tracing);
     if (story == STORY_HOMES) {
-        tell_of_homes(world, seed % PEACEFUL_SEEDS == 0);
+        run_homes_story(world, seed % FAULT_FREE_SEEDS == 0);
     } else if (story == STORY_RELEASE) {
-        tell_of_release(world, seed % AUTOMATIC_SEEDS == 0);
+        run_release_story(world, seed % AUTOMATIC_SEEDS == 0);
     } else if (story == STORY_SERVICES) {
-        tell_of_services(world);
+        run_services_story(world);
     } else if (story == STORY_CALLERS) {
-        tell_of_callers(world);
+        run_callers_story(world);
     } else {
-        populate(world);
-        run_acting(world, world->begin_us + STORY_US * world->slowness);
+        start_participants(world);
+        run_with_silo_writes(world, world->begin_us + STORY_US * world->time_scale);
         faults_end(&world->faults);
-        run_acting(world, world->timeline.now_us + CALM_US * world->slowness);
+        run_with_silo_writes(world, world->timeline.now_us + SETTLE_US * world->time_scale);
     }
-    probe(world);
-    for (int i = 0; i < 20 && world->timeline.now_us - world->judge.appended_us < QUIET_US; i++) {
-        run_until(world, world->judge.appended_us + QUIET_US);
+    check_trackers_commit(world);
+    for (int i = 0; i < 20 && world->timeline.now_us - world->log_judge.appended_us < QUIET_US; i++) {
+        run_until(world, world->log_judge.appended_us + QUIET_US);
     }
     if (world->broken[0] == '\0') {
         check_end(world);
     }
-    end(world);
+    deinit_world(world);
 }
