@@ -1,3 +1,8 @@
+/* The judge checks each new record of a rollout against the stored one, and remembers the highest share that the steps
+ * have allowed. It then checks the answers to finds against that share.
+ *
+ * The "proven" version is the last one whose rollout has completed. While it has too few silos, actors may overflow to
+ * a newer version, so the judge does not check finds. */
 #include "tests/simulation/auto_rollout_judge.h"
 
 #include <string.h>
@@ -18,7 +23,8 @@ static const rollout_message *stored_to(const struct auto_rollout_judge *judge, 
     return release_rollout_to(&judge->world->release, release_minor(version));
 }
 
-/* Rule: a version gets one rollout. If that was replaced or undone, only a new process may start another. */
+/* Rule: each version gets only one rollout. If that rollout was replaced or undone, another may start after a new
+ * process of the version has registered. */
 static void check_start(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const rollout_message *earlier = stored_to(judge, rollout->target_version);
@@ -27,6 +33,7 @@ static void check_start(struct auto_rollout_judge *judge, const rollout_message 
                             !judge->was_frozen[minor];
     judge->started += rollout->automatic != 0;
     judge->allowed[minor] = 0;
+
     if (earlier != NULL && !(is_untried && judge->has_new_process[minor])) {
         BROKEN(judge, "a rollout to %s starts %s", rollout->target_version,
                state_of(earlier) == ROLLOUT_STATE_ROLLED_BACK ? "after its rollback" : "a second time");
@@ -53,7 +60,8 @@ static void check_replacement(struct auto_rollout_judge *judge, const rollout_me
     }
 }
 
-/* Once a step has passed, the share may grow up to that of the next step. It stays if a crash begins the step again. */
+/* Remembers the highest share that the rollout may have. Once a step has passed, that is the share of the next step.
+ * The limit does not fall if a crash restarts the step. */
 static void note_share(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const step_state_message *step = rollout->step_state;
@@ -76,7 +84,8 @@ static uint32_t count_living(const struct auto_rollout_judge *judge, const char 
     return count;
 }
 
-/* Rule: between two steps, the share grows only as far as the target's silos can carry it. The limit of load would hide this from finds. */
+/* Rule: between two steps, the share grows only as far as the target's silos can carry it. The judge checks the
+ * rollout's record, because finds apply the load limit again and would hide the error. */
 static void check_growth(struct auto_rollout_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
@@ -84,6 +93,7 @@ static void check_growth(struct auto_rollout_judge *judge, const rollout_message
     const Quark__Version__V1__ActorTypeState *state = release_type_state(release);
     const uint32_t silos = count_living(judge, rollout->target_version);
     const uint32_t share = rollout_basis_points(rollout);
+
     if (before != NULL && state != NULL && before->step == rollout->step && share > rollout_basis_points(before) &&
         share > rollout->steps[rollout->step]->basis_points &&
         share * state->size > WORLD_MAX_LOAD * ROLLOUT_BASIS_POINTS_ALL * silos) {
@@ -101,6 +111,7 @@ void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct ch
         if (image_kind(change->puts[i]) != RECORD_KIND_ROLLOUT) {
             continue;
         }
+
         const rollout_message *rollout = image_message(change->puts[i]);
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_start(judge, rollout);
@@ -108,6 +119,7 @@ void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct ch
             check_replacement(judge, image_message(store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT,
                                                                       image_key(change->puts[i]))));
         }
+
         note_share(judge, rollout);
         if (!change_restores(change)) {
             const unsigned minor = release_minor(rollout->target_version);
@@ -128,10 +140,12 @@ void auto_rollout_judge_changed(struct auto_rollout_judge *judge)
         open += image_kind(node->records[i]) == RECORD_KIND_ROLLOUT &&
                 rollout_is_open(state_of(image_message(node->records[i])));
     }
+
     if (open > 1) {
         BROKEN(judge, "%u rollouts of one actor type are open", open);
     }
-    /* A loss of data may bring the shares of an earlier shortage back. */
+
+    /* A loss of data may bring back shares from a time when the proven version had too few silos. */
     if (judge->was_short && judge->world->store.lost_us == judge->world->timeline.now_us) {
         judge->short_us = judge->world->timeline.now_us;
     }
@@ -140,7 +154,7 @@ void auto_rollout_judge_changed(struct auto_rollout_judge *judge)
 
 /* ---- where actors go ---- */
 
-/* The target of the last rollout that completed, or else the first version. */
+/* Returns the target of the last rollout that completed, or else the first version. */
 static unsigned proven_minor(const struct auto_rollout_judge *judge)
 {
     for (unsigned minor = FIX_MINOR; minor > OLD_MINOR; minor--) {
@@ -161,6 +175,7 @@ void auto_rollout_judge_turn(struct auto_rollout_judge *judge)
     const uint32_t silos = upgrade_judge_eligible(&world->upgrades, RELEASE_TYPE, version);
     const uint32_t target =
         state == NULL ? 0 : upgrade_judge_eligible(&world->upgrades, RELEASE_TYPE, state->target_version);
+
     if (silos == 0 || (state != NULL && WORLD_MAX_LOAD * silos < (target > state->size ? target : state->size))) {
         judge->short_us = world->timeline.now_us;
         judge->was_short |= state != NULL && state->target_version[0] != '\0';
@@ -169,7 +184,8 @@ void auto_rollout_judge_turn(struct auto_rollout_judge *judge)
     }
 }
 
-/* Rule: while the proven version can carry all actors, a newer one gets only the actors within the share of its open rollout. */
+/* Rule: while the proven version can carry all actors, a newer one gets only the actors within the share of its open
+ * rollout. */
 static void check_actor(struct auto_rollout_judge *judge, const struct call_args *args, const char *version)
 {
     const rollout_message *rollout = stored_to(judge, version);
@@ -177,6 +193,7 @@ static void check_actor(struct auto_rollout_judge *judge, const struct call_args
     if (release_minor(version) <= proven || judge->short_us != 0) {
         return;
     }
+
     const uint32_t slot = rollout_slot(qvt_slice_text(args->key), qvt_slice_text(args->actor_id));
     if (rollout == NULL || !rollout_is_open(state_of(rollout))) {
         BROKEN(judge, "actor %s goes to %s, which has no open rollout", args->actor_id, version);
@@ -187,13 +204,14 @@ static void check_actor(struct auto_rollout_judge *judge, const struct call_args
     }
 }
 
-/* The judge has only the store's newest records, so it leaves out answers about earlier ones. */
+/* The judge knows only the store's current records, so it skips answers from an older position. */
 void auto_rollout_judge_found(struct auto_rollout_judge *judge, const struct call_args *args, const struct reply *reply)
 {
     const struct world *world = judge->world;
     if (!position_equal(&reply->position, &world->store.primary.head) || !release_has_policy(&world->release)) {
         return;
     }
+
     Quark__Version__V1__FindCompatibleSilosResponse *answer =
         quark__version__v1__find_compatible_silos_response__unpack(NULL, reply->answer.len, reply->answer.data);
     QVT_ASSERT(answer != NULL);

@@ -1,4 +1,5 @@
-/* The rules about rollouts that start by themselves and replace each other (tests/simulation/README.md). */
+/* Checks the rules for rollouts that start automatically and replace each other, in a story of --releases. README.md
+ * lists them under "Changing the image is the whole release". */
 #ifndef QVT_TESTS_SIMULATION_AUTO_ROLLOUT_JUDGE_H
 #define QVT_TESTS_SIMULATION_AUTO_ROLLOUT_JUDGE_H
 
@@ -7,27 +8,31 @@
 
 struct auto_rollout_judge {
     struct world *world;
-    uint32_t allowed[MINORS]; /* the highest share that the steps of the version's rollout have allowed so far */
-    bool was_frozen[MINORS];  /* when it was last open. If it was then replaced or undone, the version is rejected */
-    bool has_new_process[MINORS]; /* one has registered since the version's rollout last changed */
+    uint32_t allowed[MINORS]; /* The highest share that the steps of the version's rollout have allowed so far. */
+
+    /* The version's rollout was frozen when it was last open. Replacing or undoing it then rejects the version. */
+    bool was_frozen[MINORS];
+
+    bool has_new_process[MINORS]; /* A process of the version has registered since its rollout last changed. */
     int64_t
-        short_us; /* when the proven version last had too few silos for all actors; 0: the shares have followed since */
-    bool was_short;    /* that has happened beside a newer version */
-    uint64_t started;  /* rollouts that a tracker started */
-    uint64_t replaced; /* rollouts that the next one replaced */
-    uint64_t found;    /* answers that gave an actor to the target of an open rollout */
+        /* When the proven version last had too few silos for all actors; 0: the shares have followed since. */
+        short_us;
+    bool was_short;    /* The proven version has had too few silos while a newer version was the target. */
+    uint64_t started;  /* How many rollouts trackers have started by themselves. */
+    uint64_t replaced; /* How many rollouts were replaced by a later one. */
+    uint64_t found;    /* How many answers sent an actor to the target of an open rollout. */
 };
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct change *change);
 
-/* The primary has made a change, or its data is another one. */
+/* Checks that at most one rollout is open. Call it whenever the store's data has changed. */
 void auto_rollout_judge_changed(struct auto_rollout_judge *judge);
 
-/* Call it several times a second. */
+/* Notes whether the proven version has enough silos for all actors. Call it several times a second. */
 void auto_rollout_judge_turn(struct auto_rollout_judge *judge);
 
-/* A tracker has answered where an actor of the release's type is. */
+/* Checks that a successful find sends the actor to a version that may have it. */
 void auto_rollout_judge_found(struct auto_rollout_judge *judge, const struct call_args *args,
                               const struct reply *reply);
 

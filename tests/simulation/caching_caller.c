@@ -64,6 +64,7 @@ static void run_next(struct event *event)
     if (caller->world->is_ending || now(caller) >= caller->stops_us) {
         return;
     }
+
     caller->actor = dice_roll(&caller->world->dice, CALLER_ACTORS);
     const struct cached_location *place = &caller->places[caller->actor];
     if (now(caller) < place->until_us) {
@@ -81,9 +82,11 @@ void caching_caller_init(struct caching_caller *caller, struct world *world, uns
     caller->type = dice_per_mille(&world->dice, 700) ? 'A' : 'B';
     caller->has_version = dice_per_mille(&world->dice, 600);
     caller->minor = dice_roll(&world->dice, 2);
+
     if (dice_per_mille(&world->dice, 300)) {
         caller->stops_us = now(caller) + dice_between(&world->dice, 10000000, 40000000) * world->time_scale;
     }
+
     caller->next = (struct event){.index = EVENT_NONE, .run = run_next};
     schedule_next_call(caller, 9000000);
 }

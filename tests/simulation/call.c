@@ -1,3 +1,9 @@
+/* call_new builds a protobuf request from the arguments, and schedules its arrival and its timeout. On arrival, the
+ * call goes directly to the product's handler, without HTTP/2. The answer travels back, and goes first to log_judge and
+ * then to the client.
+ *
+ * If the tracker is down or a message is lost, the client sees a timeout. A request for a suspended tracker waits until
+ * that tracker resumes. A call is freed when it is no longer in flight and the client no longer waits. */
 #include "tests/simulation/call.h"
 
 #include <stdio.h>
@@ -29,15 +35,15 @@ union request {
 enum stage { STAGE_TO_TRACKER, STAGE_IN_HANDLER, STAGE_TO_CLIENT };
 
 struct call {
-    qvt_rpc_unary unary; /* first */
+    qvt_rpc_unary unary; /* Must be the first member, because the handlers' callbacks cast it. */
     struct event travel;
     struct event timeout;
     struct world *world;
     struct tracker *tracker;
-    uint64_t process; /* of the process that has it */
+    uint64_t process; /* The tracker process that received the request, or 0 before the arrival. */
     enum stage stage;
-    bool waited_for;   /* by the client */
-    bool is_in_flight; /* it travels, or the handler owes an answer */
+    bool waited_for;   /* The client still waits for the answer. */
+    bool is_in_flight; /* The call is in the network or in the tracker's handler. */
     struct call_args args;
     struct store_state at_send;
     int64_t sent_us;
@@ -46,9 +52,11 @@ struct call {
     struct arena arena;
     struct buf answer;
     qvt_error error;
+
     union request request;
-    ProtobufCMessage *decoded; /* of ask.encoded or ask.claim; may be NULL */
+    ProtobufCMessage *decoded; /* The decoded form of args.encoded or args.claim, or NULL. */
     struct upgrade_request upgrade;
+
     char version[16];
     char service[16];
     char build_id[16];
@@ -95,13 +103,16 @@ static void fill_versions(struct call *call)
     static char names[TYPES][2] = {"A", "B"};
     size_t count = 0;
     fill_version(call);
+
     for (unsigned i = 0; i < TYPES; i++) {
         if ((call->args.types >> i & 1u) == 0) {
             continue;
         }
+
         quark__version__v1__assembly_version_info__init(&call->info[i]);
         quark__version__v1__silo_info__actor_type_versions_entry__init(&call->entry[i]);
         quark__version__v1__register_silo_versions_request__actor_type_versions_entry__init(&call->versions_entry[i]);
+
         call->info[i].version = call->version;
         call->info[i].homed = (Quark__Version__V1__Homed)call->args.homed;
         call->entry[i].key = call->versions_entry[i].key = names[i];
@@ -109,6 +120,7 @@ static void fill_versions(struct call *call)
         call->entries[count] = &call->entry[i];
         call->versions_entries[count++] = &call->versions_entry[i];
     }
+
     call->silo.actor_type_versions = call->entries;
     call->silo.n_actor_type_versions = count;
 }
@@ -147,12 +159,14 @@ static void fill_register(struct call *call)
     quark__version__v1__register_silo_request__init(request);
     quark__version__v1__held_incarnation__init(&call->held);
     google__protobuf__duration__init(&call->lease);
+
     if (call->args.homed != 0) {
         memcpy(request, decode_request(call, request->base.descriptor), sizeof *request);
         call->silo.peer_port = call->args.port;
         call->silo.peer_certificate = call->args.key;
         call->held.lapsed = call->args.has_lapsed;
     }
+
     if (call->args.service != NULL) {
         (void)snprintf(call->service, sizeof call->service, "%s", call->args.service);
         format_build_id(call->build_id, call->args.minor);
@@ -162,6 +176,7 @@ static void fill_register(struct call *call)
         QVT_ASSERT(request->claim != NULL && call->decoded == NULL);
         call->decoded = &request->claim->base;
     }
+
     fill_versions(call);
     call->lease.seconds = call->args.ttl_ms / 1000;
     call->lease.nanos = (int32_t)(call->args.ttl_ms % 1000) * 1000000;
@@ -171,6 +186,7 @@ static void fill_register(struct call *call)
     call->silo.lease_ttl = &call->lease;
     call->held.incarnation = call->args.held;
     call->held.store_id = call->args.held_store_id;
+
     request->silo = &call->silo;
     request->held = call->args.held != 0 ? &call->held : NULL;
     request->instance_id = (ProtobufCBinaryData){sizeof call->args.instance, call->args.instance};
@@ -216,6 +232,7 @@ static void fill_heartbeat(struct call *call)
     Quark__Version__V1__HeartbeatRequest *request = &call->request.heartbeat;
     quark__version__v1__heartbeat_request__init(request);
     quark__version__v1__call_count__init(&call->count);
+
     fill_version(call);
     call->counted_type[0] = first_type_name(call->args.types);
     call->count.actor_type = call->counted_type;
@@ -226,16 +243,19 @@ static void fill_heartbeat(struct call *call)
     call->count.n_latency_buckets = ACTOR_CALL_BUCKETS;
     call->count.actors = BUSY_ACTORS;
     call->counts[0] = &call->count;
+
     request->silo_id = call->args.key;
     request->incarnation = call->args.incarnation;
     request->empty = call->args.is_empty;
     request->report = call->args.report;
+
     if (call->args.encoded.len > 0) {
         const Quark__Version__V1__HeartbeatRequest *given =
             decode_request(call, &quark__version__v1__heartbeat_request__descriptor);
         request->load = given->load;
         request->health = given->health;
     }
+
     request->calls = call->counts;
     request->n_calls = call->args.report == 0 ? 0 : 1;
 }
@@ -277,6 +297,7 @@ static void fill_read(struct call *call)
     call->min_position.store_id = call->args.min_position.store_id;
     call->min_position.revision = call->args.min_position.revision;
     call->min_position.token = call->args.min_position.token;
+
     if (call->args.kind == CALL_GET_SILO) {
         quark__version__v1__get_silo_request__init(&call->request.get_silo);
         call->request.get_silo.silo_id = call->args.key;
@@ -332,7 +353,7 @@ static void dispatch_request(struct call *call)
     }
 }
 
-/* ---- the way ---- */
+/* ---- the network and the answer ---- */
 
 static int64_t now(const struct call *call)
 {
@@ -382,7 +403,7 @@ static void copy_claim(struct reply *reply, const Quark__Version__V1__BuildClaim
     }
 }
 
-/* Every answer begins alike, and those with a silo are alike. */
+/* Responses use the same field numbers for the same content, so four message types can decode all of them. */
 static void read_answer(const struct call *call, struct reply *reply)
 {
     size_t len = call->answer.len;
@@ -399,7 +420,7 @@ static void read_answer(const struct call *call, struct reply *reply)
         quark__version__v1__heartbeat_response__free_unpacked(answer, NULL);
     } else if (call->args.kind == CALL_DELETE_CLUSTER || call->args.kind == CALL_MOVE_ACTOR ||
                upgrade_request_handles(call->args.kind)) {
-        /* This message has the fields that all answers have. */
+        /* Only the position and the age are needed here, and every response has these two fields. */
         Quark__Version__V1__CheckSiloReadyResponse *answer =
             quark__version__v1__check_silo_ready_response__unpack(NULL, len, data);
         QVT_ASSERT(answer != NULL);
@@ -447,6 +468,7 @@ static void finish_call(struct call *call, bool answered)
             read_answer(call, &reply);
         }
     }
+
     log_judge_reply(&call->world->log_judge, &call->args, &reply, &call->at_send);
     call->on_end(call->data, &call->args, &reply);
 }
@@ -458,15 +480,15 @@ static void run_timeout(struct event *event)
     free_if_unused(call);
 }
 
-/* Only stories with pods have this, because behind a proxy the tracker may not see that a connection was closed. */
+/* Trackers notice a closed connection only in stories with pods. The other stories model a proxy that hides it. */
 bool call_has_caller_gone(const qvt_rpc_unary *unary)
 {
     const struct call *call = (const struct call *)unary;
     return (call->world->has_release || call->world->has_teams) && !call->waited_for;
 }
 
-/* Whether a request that has waited for a stopped tracker is not carried out. It ends with that process, or with its
- * caller. */
+/* Returns whether to discard a request that has waited for a suspended tracker. That happens if the tracker has
+ * restarted, or if the client has gone. An unregistration does not need its client. */
 static bool is_abandoned(const struct call *call)
 {
     const bool is_dropped = call_has_caller_gone(&call->unary) && call->args.kind != CALL_UNREGISTER;
@@ -481,11 +503,13 @@ static void arrive_at_tracker(struct call *call)
         free_if_unused(call);
         return;
     }
+
     call->process = tracker->process;
     if (!tracker_is_responsive(tracker)) {
         timeline_set(&call->world->timeline, &call->travel, tracker->link.stopped_until_us);
         return;
     }
+
     call->stage = STAGE_IN_HANDLER;
     dispatch_request(call);
     tracker_check_mirror(tracker);
@@ -498,14 +522,16 @@ static void run_travel(struct event *event)
         arrive_at_tracker(call);
         return;
     }
+
     if (call->waited_for) {
         finish_call(call, true);
     }
+
     call->is_in_flight = false;
     free_if_unused(call);
 }
 
-/* The answer leaves, unless its process is dying. */
+/* Sends the handler's answer to the client. The answer is lost if the tracker's process is ending. */
 static void send_answer(struct call *call)
 {
     struct world *world = call->world;
@@ -515,6 +541,7 @@ static void send_answer(struct call *call)
         free_if_unused(call);
         return;
     }
+
     call->stage = STAGE_TO_CLIENT;
     timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, call->tracker->index));
 }
@@ -562,6 +589,7 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "simulation"};
     struct call *call = calloc(1, sizeof *call);
     QVT_ASSERT(call != NULL);
+
     call->unary.carrier = &CARRIER;
     call->travel = (struct event){.index = EVENT_NONE, .run = run_travel, .drop = drop_travel};
     call->timeout = (struct event){.index = EVENT_NONE, .run = run_timeout, .drop = drop_timeout};
@@ -572,9 +600,11 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
     call->data = data;
     call->waited_for = call->is_in_flight = true;
     call->sent_us = now(call);
+
     arena_init(&call->arena, ARENA_MAX);
     fill_request(call);
     store_state_init(&call->at_send, world, &call->args);
+
     timeline_set(&world->timeline, &call->travel, now(call) + args->late_us + world_delay_us(world, tracker->index));
     timeline_set(&world->timeline, &call->timeout, now(call) + timeout_us);
     return call;

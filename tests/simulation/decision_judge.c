@@ -1,3 +1,8 @@
+/* The judge keeps a list of the decisions in force. Each append may add or remove some. After each change of the store,
+ * the judge looks up whether the records still reflect each decision.
+ *
+ * A lost decision must be back within PUT_BACK_US after a tracker that knows it can reach the store. If all such
+ * trackers have died, the judge drops the decision, because nobody can restore it. */
 #include "tests/simulation/decision_judge.h"
 
 #include <stdio.h>
@@ -10,10 +15,11 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-/* A tracker that reaches the store puts a decision back within this time, although messages get lost. */
+/* A tracker that can reach the store must restore a lost decision within this time, even if messages are lost. */
 #define PUT_BACK_US INT64_C(15000000)
 
-/* The same for a change of the shares. A tracker that has connected again first waits for lost decisions. */
+/* A tracker must correct the shares within FOLLOW_US. After a reconnect it gets HELD_US more, because it first waits
+ * for other trackers to restore lost decisions. */
 #define FOLLOW_US INT64_C(5000000)
 #define HELD_US INT64_C(3500000)
 
@@ -24,7 +30,7 @@ static int64_t now(const struct decision_judge *judge)
     return judge->world->timeline.now_us;
 }
 
-/* ---- which decisions stand ---- */
+/* ---- the decisions in force ---- */
 
 static void remove_decision(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
@@ -44,7 +50,7 @@ static void add_decision(struct decision_judge *judge, enum decision_kind kind, 
     (void)snprintf(decision->subject, sizeof decision->subject, "%.*s", (int)subject.len, (const char *)subject.data);
 }
 
-/* A lost start does not come back after a later one. */
+/* Trackers do not restore a lost rollout once a rollout to a later version has started. */
 static void remove_earlier_starts(struct decision_judge *judge, unsigned minor)
 {
     for (size_t i = judge->count; i-- > 0;) {
@@ -71,7 +77,7 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
     }
 }
 
-/* Silos in pods send no updates, so each one is the operator's. */
+/* Tracks cordons and drains. Silos in pods never call UpdateSilo, so each such request comes from the operator. */
 static void follow_silo(struct decision_judge *judge, const struct change *change, struct image *image)
 {
     struct mirror_silo silo;
@@ -91,13 +97,14 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     }
 }
 
-/* An operator may reject a build without a rollback. */
+/* Notes the builds that this record newly rejects. An operator can reject a build that has no rollout. */
 static void follow_rejection(struct decision_judge *judge, const struct image *image)
 {
     const service_message *service = image_message(image);
     const service_message *before =
         image_message(store_model_record(&judge->world->store, RECORD_KIND_SERVICE, image_key(image)));
     char subject[sizeof judge->decisions[0].subject];
+
     for (unsigned build = 0; build < TEAM_BUILDS; build++) {
         if (team_standing(service, build) == STANDING_REJECTED && team_standing(before, build) != STANDING_REJECTED) {
             (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build, service->name);
@@ -112,11 +119,13 @@ void decision_judge_append_services(struct decision_judge *judge, const struct c
         if (change->event == CHANGE_EVENT_BUILD_REJECTED && image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
             follow_rejection(judge, change->puts[i]);
         }
+
         const rollout_message *rollout =
             image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT ? image_message(change->puts[i]) : NULL;
         if (rollout == NULL || rollout->target_build == NULL || change_restores(change)) {
             continue;
         }
+
         char subject[sizeof judge->decisions[0].subject];
         (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build_number_of(rollout->target_build->build_id),
                        rollout->service);
@@ -139,18 +148,22 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
         return image != NULL &&
                team_standing(image_message(image), (unsigned)(decision->subject[0] - 'a')) == STANDING_REJECTED;
     }
+
     if (decision->kind == DECISION_CORDON) {
         struct image *image = store_model_record(store, RECORD_KIND_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK &&
                silo.operator_scheduling == SCHEDULING_CORDONED;
     }
+
     if (decision->kind == DECISION_DRAIN) {
         return drain_is_open(drain_view(store_model_record(store, RECORD_KIND_DRAIN, subject)).phase);
     }
+
     const rollout_message *rollout = release_rollout_to(&judge->world->release, release_minor(decision->subject));
     if (rollout == NULL || decision->kind == DECISION_START) {
         return rollout != NULL;
     }
+
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (state == ROLLOUT_STATE_ROLLED_BACK) {
         const Quark__Version__V1__ActorTypeState *type = release_type_state(&judge->world->release);
@@ -161,7 +174,7 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
            (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN || state == ROLLOUT_STATE_REPLACED);
 }
 
-/* ---- who knows them ---- */
+/* ---- which trackers know a decision ---- */
 
 static bool has_seen(const struct decision_judge *judge, const struct tracker *tracker, const struct position *position)
 {
@@ -202,7 +215,8 @@ void decision_judge_changed(struct decision_judge *judge)
     }
 }
 
-/* Since when some tracker that knows the lost decision has been free to put it back; INT64_MAX: none survives. */
+/* Returns since when a tracker that knows the lost decision has been able to restore it. Returns INT64_MAX if no such
+ * tracker is alive. */
 static int64_t restorable_since_us(const struct decision_judge *judge, const struct decision *decision)
 {
     int64_t since_us = INT64_MAX;
@@ -219,6 +233,7 @@ bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t s
 {
     const struct world *world = judge->world;
     const int64_t lost_us = world->store.lost_us;
+
     /* After a loss of data, a tracker also gives the silos a lease time to register again. */
     const int64_t held_us = HELD_US + (lost_us == 0 ? 0 : (int64_t)world->limits.lease_default_ms * 1000);
     for (unsigned i = 0; i < world->tracker_count; i++) {
@@ -232,7 +247,8 @@ bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t s
 
 /* ---- the rules ---- */
 
-/* Rule: no rollout starts or takes a step while the store lacks a stop or a rollback that a tracker could have put back. */
+/* Rule: if the store has lost a pause, freeze or rollback that a tracker can restore, no rollout starts or advances
+ * until it is restored. */
 static void check_step(struct decision_judge *judge)
 {
     for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
@@ -248,6 +264,7 @@ void decision_judge_append(struct decision_judge *judge, const struct change *ch
     if (change->event == CHANGE_EVENT_ROLLOUT_STEPPED || change->event == CHANGE_EVENT_ROLLOUT_COMPLETED) {
         check_step(judge);
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
             check_step(judge);
@@ -259,7 +276,7 @@ void decision_judge_append(struct decision_judge *judge, const struct change *ch
     }
 }
 
-/* A drain means nothing after the process of its silo has ended. */
+/* Trackers need not restore the drain of a silo whose process has ended. */
 static bool is_drain_of_ended_silo(const struct decision_judge *judge, const struct decision *decision)
 {
     const struct deployment *deployment = &judge->world->release.deployment;
@@ -277,12 +294,14 @@ void decision_judge_turn(struct decision_judge *judge)
     struct world *world = judge->world;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         const struct tracker *tracker = &world->trackers[i];
-        /* A tracker also holds its steps after it has loaded its first history. */
+        /* A tracker that has not loaded the cluster counts as hindered too, because it also waits after its first
+         * load. */
         if (!world->store.up || tracker->link.cut || !tracker->up || tracker->wakes_us > now(judge) ||
             tracker->head.revision == 0) {
             judge->hindered_us[i] = now(judge);
         }
     }
+
     for (size_t i = judge->count; i-- > 0;) {
         struct decision *decision = &judge->decisions[i];
         const int64_t since_us = restorable_since_us(judge, decision);

@@ -1,5 +1,6 @@
-/* The rules about decisions that a store loses in a release (tests/simulation/README.md). The judge notes each decision when the store
- * takes it, and which trackers have seen it when the store loses it. */
+/* Checks that decisions, such as a pause or a rollback, survive when the store loses data. The judge notes each
+ * decision that the store accepts, and which trackers have seen it. One of these trackers must restore it after a
+ * loss. */
 #ifndef QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 #define QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 
@@ -19,41 +20,50 @@ enum decision_kind {
     DECISION_REJECTION
 };
 
-/* A decision that nobody has ended. A stop is a pause or a freeze. */
+/* A decision that is still in force. DECISION_STOP stands for a pause or a freeze. */
 struct decision {
     enum decision_kind kind;
-    char subject[16]; /* the id of the silo, the target of the rollout, or a build's letter and its service */
+    char subject[16]; /* A silo id, a rollout's target version, or a build's letter followed by its service. */
     bool is_stored;
-    bool was_lost;                               /* an earlier decision of its kind may stand in for it since */
-    struct position position;                    /* since when the store has it */
-    int64_t lost_us;                             /* when the store last lost it */
-    uint64_t processes[DECISION_JUDGE_TRACKERS]; /* the process of each tracker that knew it at a loss; 0: none */
+
+    /* The store lost the decision's change. is_stored may still be true because of an earlier, equal decision. */
+    bool was_lost;
+
+    struct position position; /* The position since which the store has had the decision. */
+    int64_t lost_us;          /* When the store may last have lost the decision. */
+
+    /* For each tracker, the process that knew the decision at a loss, or 0. */
+    uint64_t processes[DECISION_JUDGE_TRACKERS];
 };
 
 struct decision_judge {
     struct world *world;
     struct decision decisions[DECISION_JUDGE_DECISIONS];
     size_t count;
-    int64_t hindered_us[DECISION_JUDGE_TRACKERS]; /* when the tracker was last stopped or cut from the store */
+
+    /* When each tracker was last down, suspended or cut off from the store. */
+    int64_t hindered_us[DECISION_JUDGE_TRACKERS];
+
     uint64_t put_back;
 };
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void decision_judge_append(struct decision_judge *judge, const struct change *change);
 
-/* The same in a story of services. There the judge follows the rejections of builds. */
+/* Replaces decision_judge_append in a story of services, where the judge tracks only the rejections of builds. */
 void decision_judge_append_services(struct decision_judge *judge, const struct change *change);
 
-/* The primary is about to fail over, or to be emptied. */
+/* Notes which trackers know each decision. Call it before the store fails over or is emptied. */
 void decision_judge_before_data_loss(struct decision_judge *judge);
 
-/* The primary has made a change, or its data is another one. */
+/* Checks that no decision has vanished without a loss of data. Call it whenever the store's data has changed. */
 void decision_judge_changed(struct decision_judge *judge);
 
-/* Whether a tracker has had the time to change the shares because of what happened then, although messages get lost. */
+/* Returns whether some tracker has had enough time to adapt the builds' shares to an event at since_us. A tracker's
+ * time starts again after each fault that hinders it. */
 bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t since_us);
 
-/* Call it several times a second. */
+/* Checks that trackers restore lost decisions in time. Call it several times a second. */
 void decision_judge_turn(struct decision_judge *judge);
 
 #endif

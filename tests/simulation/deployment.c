@@ -1,3 +1,7 @@
+/* Each turn works like Kubernetes' reconciliation loop. The autoscaler may change the number of replicas. The rolling
+ * update creates and deletes pods. Then each pod restarts its process or checks its readiness, if that is due.
+ *
+ * Trackers control the pace only through the readiness check: while new pods are not ready, old pods stay. */
 #include "tests/simulation/deployment.h"
 
 #include <string.h>
@@ -8,7 +12,7 @@
 enum { CALL_TIMEOUT_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4 };
 enum { CALLS_A_TURN = 1000, FAST_BUCKET = 2, SLOW_BUCKET = 9 };
 
-/* The pods of some versions that are not deleted. */
+/* Counts of pods, without those that are terminating. */
 struct pod_set {
     unsigned all;
     unsigned ready;
@@ -24,7 +28,7 @@ static int64_t soon_us(struct deployment *deployment)
     return now(deployment) + dice_between(&deployment->world->dice, 500000, 3000000);
 }
 
-/* A set of versions has a bit for each MINOR. */
+/* Parameters named `versions` are bit masks, with one bit for each minor version. */
 static unsigned version_bit(unsigned minor)
 {
     return 1u << minor;
@@ -133,7 +137,7 @@ void pod_answer_calls(struct pod *pod, uint64_t calls)
     pod->silo.counted.buckets[FAST_BUCKET] += calls;
 }
 
-/* A pod stays as it is while no tracker answers. */
+/* If the tracker does not answer, the pod's readiness stays unchanged. */
 static void on_probed(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct pod *pod = data;
@@ -146,9 +150,11 @@ static void on_probed(void *data, const struct call_args *args, const struct rep
         pod->is_ready = pod->is_ready && ++pod->refusals < REFUSALS_TO_FAIL;
         pod->refused_us = reply->sent_us;
     }
+
     if (pod->is_ready && !was_ready) {
         release_judge_pod_ready(&pod->silo.world->releases, pod, reply->sent_us);
     }
+
     if (pod->is_ready != was_ready) {
         world_trace(pod->silo.world, "pod %s is %s", args->key, pod->is_ready ? "ready" : "not ready");
     }
@@ -171,6 +177,7 @@ static void supervise_pod(struct deployment *deployment, struct pod *pod)
         }
         return;
     }
+
     call_cancel(pod->probe);
     pod->probe = NULL;
     pod->is_ready = false;
@@ -193,6 +200,7 @@ static void create_pod(struct deployment *deployment, unsigned minor)
         pod++;
         QVT_ASSERT(pod < deployment->pods + DEPLOYMENT_PODS);
     }
+
     *pod = (struct pod){.exists = true, .starts_us = INT64_MAX};
     silo_init_in_pod(&pod->silo, deployment->world, ++deployment->created, minor, deployment->ttl_ms);
     pod->silo.service = deployment->service;
@@ -200,7 +208,7 @@ static void create_pod(struct deployment *deployment, unsigned minor)
     world_trace(deployment->world, "pod %s is created with image %u", pod->silo.id, minor);
 }
 
-/* Pods that are not ready go first. */
+/* Deletes one pod of these versions, and prefers a pod that is not ready. */
 static void delete_pod(struct deployment *deployment, unsigned versions)
 {
     struct pod *chosen = NULL;
@@ -209,16 +217,20 @@ static void delete_pod(struct deployment *deployment, unsigned versions)
             chosen = pod;
         }
     }
+
     QVT_ASSERT(chosen != NULL);
     if (deployment->world->has_version_callers && !deployment->keeps_other_images &&
         count_pods(deployment, version_bit(chosen->silo.minor)).all == 1) {
         need_judge_last_pod(&deployment->world->needs, chosen);
     }
+
     world_trace(deployment->world, "pod %s is deleted", chosen->silo.id);
-    /* A process that leaves may reach no tracker. Its lease then expires. */
+
+    /* During faults, the unregistration may be lost. The lease then expires, which trackers count as a crash. */
     if (!deployment->world->faults_are_over) {
         note_harm(chosen);
     }
+
     chosen->is_deleted = true;
     silo_leave(&chosen->silo);
 }
@@ -245,7 +257,8 @@ void deployment_stop_image(struct deployment *deployment, unsigned minor)
     delete_excess_pods(deployment, version_bit(minor), 0);
 }
 
-/* Pods with the image that are not ready count as unavailable, so they keep the other pods alive. */
+/* Creates new pods up to maxSurge, and deletes old pods up to maxUnavailable. Only ready new pods count as
+ * available. */
 static void run_rolling_update(struct deployment *deployment)
 {
     const unsigned wanted = deployment->minor;
@@ -255,12 +268,14 @@ static void run_rolling_update(struct deployment *deployment)
     const struct pod_set set = count_pods(deployment, version_bit(wanted));
     const unsigned grown = room > set.all ? room : set.all;
     set_pod_count(deployment, wanted, grown < deployment->replicas ? grown : deployment->replicas);
+
     const unsigned available = deployment->replicas - deployment->max_unavailable;
     const unsigned kept = available > set.ready ? available - set.ready : 0;
     delete_excess_pods(deployment, ~version_bit(wanted), kept);
 }
 
-/* It changes the number by up to a third. In a release, and until a fix comes, the old and the new version keep their proportion. */
+/* Changes the number of replicas by up to a third. In a story of --releases, the old and the new version keep their
+ * proportion, unless the fix has been deployed. */
 static void run_autoscaler(struct deployment *deployment)
 {
     struct dice *dice = &deployment->world->dice;
@@ -274,6 +289,7 @@ static void run_autoscaler(struct deployment *deployment)
     deployment->scaled_us = now(deployment);
     deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     world_trace(deployment->world, "the autoscaler wants %u pods", deployment->replicas);
+
     if (deployment->service == NULL && newer > 0 && older > 0 &&
         deployment->world->release.releaser.minor != FIX_MINOR) {
         const unsigned most = deployment->replicas + deployment->max_surge;
@@ -288,11 +304,13 @@ void deployment_turn(struct deployment *deployment)
     if (deployment->scales_us <= now(deployment) && !deployment->world->faults_are_over) {
         run_autoscaler(deployment);
     }
+
     if (deployment->keeps_other_images) {
         set_pod_count(deployment, deployment->minor, deployment->replicas);
     } else {
         run_rolling_update(deployment);
     }
+
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         if (pod->exists) {
             supervise_pod(deployment, pod);
@@ -305,13 +323,16 @@ void deployment_init(struct deployment *deployment, struct world *world, unsigne
     struct dice *dice = &world->dice;
     *deployment = (struct deployment){
         .world = world, .minor = OLD_MINOR, .types = 1, .replicas_max = replicas_max, .scales_us = INT64_MAX};
+
     deployment->replicas = (unsigned)dice_between(dice, REPLICAS_MIN, replicas_max);
     deployment->max_unavailable = dice_per_mille(dice, 300) ? 1 : 0;
     deployment->max_surge = (unsigned)dice_between(dice, 1 - deployment->max_unavailable, deployment->replicas / 4);
     deployment->ttl_ms = world->limits.lease_default_ms;
+
     if (dice_per_mille(dice, 400)) {
         deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     }
+
     world_trace(world, "%u pods with leases of %u ms, maxSurge %u, maxUnavailable %u", deployment->replicas,
                 deployment->ttl_ms, deployment->max_surge, deployment->max_unavailable);
 }

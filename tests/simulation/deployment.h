@@ -1,5 +1,5 @@
-/* A deployment as Kubernetes runs it. It replaces pods within maxSurge and maxUnavailable, asks the trackers whether a pod is
- * ready, and restarts processes that have ended. An autoscaler may change the number of its pods. */
+/* A deployment as Kubernetes runs it. It replaces pods within maxSurge and maxUnavailable, asks the trackers whether a
+ * pod is ready, and restarts processes that have ended. An autoscaler may change the number of its pods. */
 #ifndef QVT_TESTS_SIMULATION_DEPLOYMENT_H
 #define QVT_TESTS_SIMULATION_DEPLOYMENT_H
 
@@ -7,32 +7,32 @@
 
 #define DEPLOYMENT_PODS 64u
 
-/* The MINOR of the versions in a release. Only some stories have a fix. */
+/* The minor versions in a story of --releases. Only some stories deploy the fix. */
 enum { OLD_MINOR, NEW_MINOR, FIX_MINOR, MINORS };
 
 struct pod {
     struct silo silo;
     bool exists;
-    bool is_deleted; /* its process is leaving */
+    bool is_deleted; /* The pod is terminating, and its silo unregisters. */
     bool is_ready;
     bool has_been_ready;
-    bool was_purged;    /* a tracker has deleted the record that said it was ready, for need_judge.c */
-    int64_t refused_us; /* when it sent the last readiness check that was refused */
-    unsigned refusals;  /* of the readiness check, in a row */
-    int64_t starts_us;  /* its next process; INT64_MAX: one runs */
-    int64_t probes_us;  /* its next readiness check */
-    struct call *probe; /* NULL: none is under way */
-    int64_t crashes_us; /* its process, for release.c; INT64_MAX: it does not */
-    double calls_due;   /* the fraction of a call that it has not got yet */
+    bool was_purged;    /* A tracker has deleted the record that said that the pod was ready. */
+    int64_t refused_us; /* When the last refused readiness check was sent. */
+    unsigned refusals;  /* How many readiness checks in a row were refused. */
+    int64_t starts_us;  /* When the next process starts, or INT64_MAX if no start is planned. */
+    int64_t probes_us;  /* When the next readiness check is due. */
+    struct call *probe; /* The readiness check in flight, or NULL. */
+    int64_t crashes_us; /* When a flaw makes the process crash, or INT64_MAX. */
+    double calls_due;   /* The fraction of a call that is carried over to the next turn. */
     double failures_due;
 };
 
 struct deployment {
     struct world *world;
     struct pod pods[DEPLOYMENT_PODS];
-    unsigned minor;      /* of the image: set it to replace the pods */
-    const char *service; /* that its silos name, as in struct ask */
-    unsigned types;      /* that they offer, as in struct ask */
+    unsigned minor;      /* The version or build of the image. Changing it replaces the pods. */
+    const char *service; /* The service under which the silos register, or NULL. */
+    unsigned types;      /* The actor types of the silos, as a bit mask like call_args.types. */
     unsigned replicas;
     unsigned replicas_max;
     unsigned max_surge;
@@ -40,42 +40,48 @@ struct deployment {
     unsigned created;
     uint32_t ttl_ms;
     bool
-        keeps_other_images; /* its pods are plain processes, and only deployment_stop_image ends those of another image */
-    bool is_harmed;         /* faults hit its pods */
-    int64_t scaled_us;      /* when the autoscaler last acted */
-    int64_t scales_us;      /* when the autoscaler acts next; INT64_MAX: there is none */
+        /* Its pods are plain processes, and only deployment_stop_image ends those of another image. */
+        keeps_other_images;
+    bool is_harmed;    /* Faults may hit the pods. */
+    int64_t scaled_us; /* When the autoscaler last acted. */
+    int64_t scales_us; /* When the autoscaler acts next, or INT64_MAX if there is no autoscaler. */
 };
 
-/* Its silos offer one type and name no service. */
+/* Initializes a deployment with 4 to replicas_max replicas and random settings. Its silos offer type A and have no
+ * service. deployment_turn creates the pods. */
 void deployment_init(struct deployment *deployment, struct world *world, unsigned replicas_max);
 
-/* Does what is due. Call it several times a second. */
+/* Creates, deletes, restarts and probes pods as needed. Call it several times a second. */
 void deployment_turn(struct deployment *deployment);
 
 /* Deletes all pods of the image. */
 void deployment_stop_image(struct deployment *deployment, unsigned minor);
 
-/* How many pods of the version, or of all versions, have a process that is not leaving. */
+/* These functions count the pods for which pod_runs is true, of one version or of all versions. */
 unsigned deployment_running(const struct deployment *deployment, unsigned minor);
 unsigned deployment_running_all(const struct deployment *deployment);
+
+/* Returns whether the pod has a process and is not terminating. */
 bool pod_runs(const struct pod *pod);
 
-/* A fault hits any such pod. Returns its silo. NULL: there is none, or the story has no such faults. */
+/* Picks a random running pod for a fault, informs the judges, and returns the pod's silo. Returns NULL if no pod runs,
+ * or if is_harmed is false. */
 struct silo *deployment_pick_victim(struct deployment *deployment);
 
-/* The pod answers this part of the calls of one turn. Failures are spread evenly, so chance never makes a good version look bad. */
+/* Lets the pod serve `share` (0 to 1) of one turn's calls. Failures are spread evenly, so that chance never makes a
+ * good version look bad. */
 void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow);
 
-/* The pod answers so many calls, quickly and without a failure. */
+/* Adds this many fast, successful calls to the pod's next report. */
 void pod_answer_calls(struct pod *pod, uint64_t calls);
 
-/* The pod gets this part of the calls of one turn, and does not answer them. Returns how many they are. */
+/* Returns how many calls the pod gets for `share` (0 to 1) of one turn's calls. Does not add them to its report. */
 uint64_t pod_take_calls(struct pod *pod, double share);
 
-/* Whether it has pods of another image that are not deleted. */
+/* Returns whether any pod of another image remains. Terminating pods do not count. */
 bool deployment_has_other_images(const struct deployment *deployment);
 
-/* Whether it has just the pods that it should have, all ready. */
+/* Returns whether all replicas are ready with the wanted image, and no pod of another image remains. */
 bool deployment_is_done(const struct deployment *deployment);
 
 #endif

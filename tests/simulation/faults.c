@@ -1,3 +1,8 @@
+/* One timer drives all faults. Each time it fires, it picks a row of FAULT_KINDS by weight, and calls the row's
+ * function. That function picks a victim, and does nothing if the story has no suitable one.
+ *
+ * A fault that lasts must end by itself or in faults_end, because the final checks expect a healthy cluster. Take
+ * random numbers from world->fault_dice. */
 #include "tests/simulation/faults.h"
 
 #include "tests/simulation/world.h"
@@ -14,7 +19,8 @@ static struct tracker *any_tracker(struct world *world)
     return &world->trackers[dice_roll(&world->fault_dice, world->tracker_count)];
 }
 
-/* NULL: none may be harmed. */
+/* Returns a random silo, or NULL if faults may not hit any silo now. Do not call it in a story with homes, which uses
+ * world->homed_silos. */
 static struct silo *any_silo(struct world *world)
 {
     if (world->has_release) {
@@ -53,21 +59,26 @@ static void cut(struct faults *faults, bool all)
         world_trace(world, "%s is cut from the store", tracker->name);
         tracker->link.cut = true;
     }
+
     timeline_set(&world->timeline, &faults->heal,
                  world->timeline.now_us + dice_between(&world->fault_dice, 50000, 9000000));
 }
 
-/* Back by anything; forward beyond what a gap in the ticks hides, for a smaller step is a faster clock: so two steps that
- * no tick has seen must not add up to one. */
+/* Steps the store's clock back or forward. A forward step exceeds STORE_MODEL_TICK_GAP_US, because the store cannot
+ * detect a smaller step, and leases would expire early. Two steps could add up to such a small step, so a tick must
+ * come between them. */
 static void step_clock(struct world *world)
 {
-    /* Incarnations and terms do not repeat as long as the clocks of the store's hosts agree. */
+    /* After a loss of data, only the clock keeps incarnations and terms unique. So the clock never steps in a story
+     * that may lose data. */
     if (world->store.stepped || world->loses_data || (world->has_homes && world->deletes)) {
         return;
     }
+
     int64_t step_us = dice_per_mille(&world->fault_dice, 500) ? dice_between(&world->fault_dice, -20000000, -1000)
                                                               : dice_between(&world->fault_dice, 2100000, 20000000);
     world_trace(world, "the store's clock steps by %lld ms", (long long)step_us / 1000);
+
     world->store.clock_offset_us += step_us;
     world->store.forward_steps_us += step_us > 0 ? step_us : 0;
     world->store.stepped = true;
@@ -81,9 +92,11 @@ static void fail_over(struct world *world)
     world->store.lost_us = world->timeline.now_us;
     store_model_fail_over(&world->store, world->timeline.now_us);
     world->is_loss_unnoticed |= world->store.primary.head.revision < before;
+
     for (unsigned i = 0; i < world->tracker_count; i++) {
         store_link_reconnect(&world->trackers[i].link);
     }
+
     world_trace(world, "the store fails over: %llu changes are lost",
                 (unsigned long long)(before - world->store.primary.head.revision));
     log_judge_after_data_loss(&world->log_judge);
@@ -94,13 +107,14 @@ static void empty_store(struct world *world)
     world_trace(world, "the store is emptied");
     log_judge_before_emptying(&world->log_judge);
     decision_judge_before_data_loss(&world->decisions);
+
     world->store.lost_us = world->timeline.now_us;
     store_model_empty(&world->store);
     world->is_loss_unnoticed = false;
     log_judge_after_data_loss(&world->log_judge);
 }
 
-/* The machine that fails may have been a replica's as well. */
+/* Kills a tracker in half of the cases, as if it had run on the store's failed machine. */
 static void maybe_kill_tracker(struct world *world)
 {
     if (dice_per_mille(&world->fault_dice, 500)) {
@@ -140,10 +154,12 @@ static void harm_silo(struct world *world)
         homed_silo_harm(&world->homed_silos[dice_roll(&world->fault_dice, world->silo_count)]);
         return;
     }
+
     struct silo *silo = any_silo(world);
     if (silo == NULL) {
         return;
     }
+
     switch (dice_roll(&world->fault_dice, 3)) {
     case 0: silo_kill(silo, dice_between(&world->fault_dice, 10000, 9000000)); break;
     case 1:
@@ -212,14 +228,17 @@ void faults_end(struct faults *faults)
     timeline_remove(&world->timeline, &faults->next);
     timeline_remove(&world->timeline, &faults->heal);
     heal_network(world);
+
     world->loss_per_mille = 0;
     world->faults_are_over = true;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         world->trackers[i].link.stopped_until_us = 0;
     }
+
     for (unsigned i = 0; i < world->silo_count; i++) {
         world->silos[i].stopped_until_us = 0;
     }
+
     for (unsigned i = 0; i < world->watch_count; i++) {
         world->watches[i].stalled_until_us = 0;
     }

@@ -1,4 +1,4 @@
-/* What goes wrong, and when: drawn from the seed, one mischief after the other until calm is declared. */
+/* Injects random faults at random times, until faults_end is called. README.md explains how to add a kind of fault. */
 #ifndef QVT_TESTS_SIMULATION_FAULTS_H
 #define QVT_TESTS_SIMULATION_FAULTS_H
 
@@ -8,15 +8,17 @@ struct world;
 
 struct faults {
     struct world *world;
-    int64_t mean_interval_us; /* between two, about */
-    int64_t healed_us;        /* when the last partition or outage ended */
-    struct event next;
-    struct event heal; /* of the partitions and the outage at hand */
+    int64_t mean_interval_us; /* The mean time between two faults. */
+    int64_t healed_us;        /* When the last partition or outage of the store ended. */
+    struct event next;        /* Injects the next fault. */
+    struct event heal;        /* Ends all current partitions and the outage of the store. */
 };
 
+/* Schedules the first fault, 2 to 8 s from now. */
 void faults_init(struct faults *faults, struct world *world);
 
-/* Everything works again, and goes on working. */
+/* Stops injecting faults and losing messages, and repairs the network. Killed processes still restart at their
+ * scheduled times. */
 void faults_end(struct faults *faults);
 
 #endif

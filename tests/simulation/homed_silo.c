@@ -1,3 +1,8 @@
+/* Two timers drive a silo. `next_call` registers the silo and renews its lease. `work` lets the host run actors, and
+ * reports finished moves to a tracker. The silo's watch tells the host which slots it holds.
+ *
+ * If a tracker does not answer, the silo tries a random one. If the lease is lost, the silo registers again. If the
+ * process is superseded or drained, it ends, and a new one starts. */
 #include "tests/simulation/homed_silo.h"
 
 #include <inttypes.h>
@@ -53,7 +58,7 @@ static struct call *call_tracker(struct homed_silo *silo, const struct call_args
 
 /* ---- the host's driver ---- */
 
-/* The threads of the application are slow, so messages wait when a move begins. */
+/* The delay models slow application threads, so that actors have queued messages when a move begins. */
 void homed_silo_wake(void *data)
 {
     enum { LATEST_US = 20000 };
@@ -88,17 +93,20 @@ static void note_call(void *data, struct host_outcome *outcome)
     ((struct homed_silo *)data)->world->homes.calls += !outcome->call.failed;
 }
 
-/* Only the watch tells the result. Now and then the watch breaks just now, so that the silo misses what happens next. */
+/* Sends EndMoves, sometimes with late duplicates. The silo ignores the answers, because it learns the result from its
+ * watch. Sometimes this function also breaks the watch, so that the silo misses the next changes. */
 static void send_ended_moves(struct homed_silo *silo)
 {
     struct world *world = silo->world;
     struct call_args args = silo->self;
     args.kind = CALL_END_MOVES;
     args.encoded = buf_slice(&silo->ends);
+
     do {
         call_cancel(call_tracker(silo, &args, NULL));
         args.late_us = dice_between(&world->dice, 0, 8000000);
     } while (dice_per_mille(&world->dice, 400));
+
     if (!world->faults_are_over && silo->watch->tracker != NULL && dice_per_mille(&world->dice, 60)) {
         watch_client_reload(silo->watch, dice_between(&world->dice, 0, 12000000));
     }
@@ -110,14 +118,17 @@ static void run_work(struct event *event)
     if (postpone_if_stopped(silo, event)) {
         return;
     }
+
     while (host_work(silo->host)) {}
     int64_t next_us = host_advance(silo->host);
     if (next_us != INT64_MAX) {
         timeline_set(&silo->world->timeline, event, next_us);
     }
+
     if (host_work(silo->host)) {
         homed_silo_wake(silo);
     }
+
     if (silo->ends.len > 0 && silo->is_registered) {
         send_ended_moves(silo);
     }
@@ -133,13 +144,16 @@ static void on_record(void *data, const char *store_id, const Quark__Version__V1
     uint8_t bytes[4096];
     qvt_slice actor_type;
     uint32_t block;
+
     if (silo->host == NULL || record->value_case != QUARK__VERSION__V1__RECORD__VALUE_HOMES) {
         return;
     }
+
     size_t len = protobuf_c_message_pack(&record->homes->base, bytes);
     bool is_read = home_key_read(qvt_slice_text(record->key), &actor_type, &block) &&
                    home_block_read(qvt_slice_make(bytes, len), slots);
     QVT_ASSERT(is_read);
+
     host_apply_block(silo->host, store_id, HOMED_TYPE, block, slots);
     if (block == 0) {
         host_apply_links(silo->host, store_id, HOMED_TYPE, qvt_slice_make(bytes, len));
@@ -160,7 +174,7 @@ static void take_registration(struct homed_silo *silo, const struct reply *reply
     watch_client_reload(silo->watch, 0);
 }
 
-/* A drained silo leaves when its slots are gone, or when its time is over. */
+/* Renews the host's lease. A draining silo leaves when it holds no more slots, or when the drain has timed out. */
 static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
 {
     silo->is_registered =
@@ -183,6 +197,7 @@ static void on_answer(void *data, const struct call_args *args, const struct rep
         homed_silo_kill(silo, dice_between(&silo->world->dice, 1000, 2000000));
         return;
     }
+
     if (reply->status == QVT_NOT_FOUND) {
         silo->is_registered = false;
     } else if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
@@ -194,6 +209,7 @@ static void on_answer(void *data, const struct call_args *args, const struct rep
     } else {
         take_heartbeat(silo, reply);
     }
+
     bool is_well = reply->status == QVT_OK && silo->is_registered && !silo->is_leaving;
     int64_t pause_us = is_well ? (int64_t)reply->remaining_ms * 1000 / 3 : 100000;
     schedule_between(silo, &silo->next_call, pause_us / 2, pause_us);
@@ -214,6 +230,7 @@ static void start_process(struct homed_silo *silo)
     options.data = silo;
     qvt_status status = host_new(&silo->host, &options, &driver);
     QVT_ASSERT(status == QVT_OK);
+
     silo->process = ++world->homes.processes;
     silo->is_registered = silo->is_leaving = false;
     silo->self.held = silo->self.incarnation = 0;
@@ -224,15 +241,17 @@ static void start_process(struct homed_silo *silo)
     world_trace(world, "%s starts", silo->self.key);
 }
 
-/* Calls take no virtual time, so the load is made up: a few slots have most of it. */
+/* Calls take no virtual time, so there is no load to measure. The silo reports an invented, uneven load instead. */
 static qvt_status write_load(const struct homed_silo *silo, struct buf *request)
 {
     const struct slot *slots = silo->host->types[0].slots;
     uint64_t total = 0, term_sum = 0;
     size_t report, type;
+
     QVT_TRY(wire_open(request, HEARTBEAT_REQUEST_FIELD_LOAD, &report));
     QVT_TRY(wire_open(request, LOAD_REPORT_FIELD_TYPES, &type));
     QVT_TRY(wire_put_text(request, TYPE_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(HOMED_TYPE)));
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         const bool is_held = slots[i].phase >= SLOT_HELD;
         term_sum += is_held ? slots[i].record.term : 0;
@@ -243,6 +262,7 @@ static qvt_status write_load(const struct homed_silo *silo, struct buf *request)
             QVT_TRY(wire_put_varint(request, TYPE_LOAD_FIELD_LOADS, load));
         }
     }
+
     QVT_TRY(wire_close(request, type));
     QVT_TRY(wire_put_uint(request, LOAD_REPORT_FIELD_LOAD, total));
     QVT_TRY(wire_put_uint(request, LOAD_REPORT_FIELD_CALLS_PER_MINUTE, total));
@@ -270,14 +290,16 @@ static void run_next_call(struct event *event)
     if (postpone_if_stopped(silo, event)) {
         return;
     }
+
     if (silo->host == NULL) {
         start_process(silo);
     }
+
     enum call_kind kind = silo->is_leaving ? CALL_UNREGISTER : silo->is_registered ? CALL_HEARTBEAT : CALL_REGISTER;
     if (kind == CALL_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
         qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &encoded);
-        if (status == QVT_OK && silo->process % 2 == 0) { /* every other process has a lock file */
+        if (status == QVT_OK && silo->process % 2 == 0) { /* Every other process has a lock file. */
             status = wire_put_bytes(&encoded, REQUEST_ENDED_INSTANCES,
                                     qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
         }
@@ -286,6 +308,7 @@ static void run_next_call(struct event *event)
         bool is_written = write_load(silo, &encoded) == QVT_OK && write_health(silo, &encoded) == QVT_OK;
         QVT_ASSERT(is_written);
     }
+
     silo->self.is_empty = host_count(silo->host).is_closed;
     struct call_args args = silo->self;
     args.kind = kind;

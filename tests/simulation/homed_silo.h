@@ -1,5 +1,6 @@
-/* A silo whose actor type has homes. It runs the host of libqvt (client/lib/host/homes/host.h), and drives it as libqvt does: it
- * registers, sends heartbeats, watches, carries chunks to other silos and ends moves. */
+/* A silo with homes, which means that the tracker assigns each slot (a group of actors) to exactly one silo. The silo
+ * runs the real actor host of libqvt (client/lib/host/homes/host.h). This module replaces the threads and sockets
+ * around that host. */
 #ifndef QVT_TESTS_SIMULATION_HOMED_SILO_H
 #define QVT_TESTS_SIMULATION_HOMED_SILO_H
 
@@ -12,41 +13,43 @@ struct homed_silo {
     struct world *world;
     struct watch_client *watch;
     struct clock clock;
-    struct host *host;       /* NULL: no process runs */
-    uint64_t process;        /* a number that no other process has */
-    struct call_args self;   /* its id, instance, version and incarnation */
-    uint8_t predecessor[16]; /* the instance before */
+    struct host *host;       /* NULL while no process runs. */
+    uint64_t process;        /* Identifies the process among the processes of all silos. */
+    struct call_args self;   /* The id, instance, version and incarnation that each request carries. */
+    uint8_t predecessor[16]; /* The instance id of the previous process. */
     bool is_registered;
     bool is_leaving;
     unsigned endpoint;
-    int64_t stopped_until_us;  /* it does nothing before */
-    int64_t isolated_until_us; /* it reaches no other silo before */
-    struct buf ends;           /* the moves of the next EndMovesRequest, encoded */
-    struct call *call;         /* its registration, heartbeat or farewell */
-    struct event next_call;    /* the next such call, or the start of the next process */
+    int64_t stopped_until_us;  /* The process is suspended until this time. */
+    int64_t isolated_until_us; /* The silo cannot reach other silos until this time. */
+    struct buf ends;           /* The encoded moves for the next EndMovesRequest. */
+    struct call *call;         /* The registration, heartbeat or unregistration in flight, or NULL. */
+    struct event next_call;    /* Sends the next such call, and starts a process first if none runs. */
     struct event work;
 };
 
+/* Initializes a silo that starts by itself within 6 s. world->watches[index] must be initialized first. */
 void homed_silo_init(struct homed_silo *silo, struct world *world, unsigned index);
 
-/* The process is gone without a word; a successor comes after a while. */
+/* Ends the process without unregistering it. A new process starts after down_us. */
 void homed_silo_kill(struct homed_silo *silo, int64_t down_us);
 
-/* Kills it, stops it, or cuts it off from the other silos. */
+/* Injects a random fault: kills the silo, suspends it, or cuts it off from the other silos. */
 void homed_silo_harm(struct homed_silo *silo);
 
-/* Whether a process runs and is not stopped. */
+/* Returns whether the silo has a process that is not suspended. */
 bool homed_silo_is_responsive(const struct homed_silo *silo);
 
-/* The host may have work. */
+/* Schedules the host's pending work to run within 20 ms. `silo` is a struct homed_silo. */
 void homed_silo_wake(void *silo);
 
-/* ---- chunks.c ---- */
+/* ---- implemented in peer_network.c ---- */
 
-/* The `send` of a host_driver. Chunks and their answers come late or get lost, and a chunk may arrive again much later. */
+/* Sends a chunk to the silo with the incarnation `target`, as host_driver.send requires. The network may delay or lose
+ * the chunk and its answer, and may deliver duplicates seconds later. */
 void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk);
 
-/* Its `ping`, over the same network. */
+/* Pings the silo with the incarnation `target`, as host_driver.ping requires. */
 void homed_silo_ping(void *silo, uint64_t target);
 
 #endif

@@ -1,3 +1,8 @@
+/* Every 100 ms, the judge checks the owners of all slots, and posts numbered messages on each silo. For each message,
+ * the actor makes a conditional write to a simulated database. The actor's only state in memory is the last etag that
+ * it saw. So an etag mismatch shows that another copy of the actor has run, or that a move has lost state.
+ *
+ * The judge also checks each change of the slots in the store. */
 #include "tests/simulation/homes_judge.h"
 
 #include <inttypes.h>
@@ -16,7 +21,8 @@ static int64_t now_us(const struct homes_judge *judge)
     return judge->world->timeline.now_us;
 }
 
-/* Whether the trackers can keep their promise that no two silos with leases hold a slot. Call it when a rule is at stake. */
+/* Returns false if an unnoticed loss of data excuses two owners of a slot. The excuse then lasts for the whole story,
+ * so call this only after finding a violation. */
 static bool is_store_sound(struct homes_judge *judge)
 {
     judge->acted_on_unnoticed_loss |= judge->world->is_loss_unnoticed;
@@ -28,7 +34,7 @@ static bool promises_one_owner(struct homes_judge *judge)
     return judge->type.without_lease == QVT_WITHOUT_LEASE_STOP && is_store_sound(judge);
 }
 
-/* ---- the actors; the object of each is the etag that it last read ---- */
+/* ---- the actors ---- */
 
 static struct homes_judge *judge_of(const qvt_homed_actor *actor)
 {
@@ -49,30 +55,34 @@ static qvt_status restore_actor(qvt_homed_actor *actor, const qvt_homed_state *s
     return state != NULL ? QVT_OK : qvt_homed_set_timer(actor, "tick", TIMER_MS, TIMER_MS);
 }
 
-/* Rules: an actor has every acknowledged effect. A new owner has a higher term. */
+/* Writes to the simulated database. Rules: the actor's state includes every acknowledged write, and a new owner has a
+ * higher term than the previous one. */
 static qvt_status write_effect(const qvt_homed_actor *actor)
 {
     const struct homed_silo *silo = actor->data;
     struct homes_judge *judge = judge_of(actor);
     struct stored_actor *stored = stored_of(actor);
     uint64_t *etag = actor->object;
+
     if (*etag != stored->etag) {
         if (promises_one_owner(judge)) {
             BROKEN(judge, "actor %s runs on %s without an acknowledged effect", actor->actor_id, silo->self.key);
         }
         return QVT_ABORTED;
     }
+
     if (actor->term < stored->term + (silo->process != stored->process) && promises_one_owner(judge)) {
         BROKEN(judge, "actor %s runs on %s under the term %" PRIu64 ", after %" PRIu64, actor->actor_id, silo->self.key,
                actor->term, stored->term);
     }
+
     *etag = ++stored->etag;
     stored->term = actor->term;
     stored->process = silo->process;
     return QVT_OK;
 }
 
-/* Rule: the application gets the context of a message once. */
+/* Rule: the host hands each message's context back to the application only once. */
 static void answer_message(struct homes_judge *judge, struct sent_message *sent)
 {
     if (sent->is_answered) {
@@ -81,7 +91,8 @@ static void answer_message(struct homes_judge *judge, struct sent_message *sent)
     sent->is_answered = true;
 }
 
-/* Rules: no message is handled twice. The messages that one process got for an actor keep their order. */
+/* Rules: no message is handled twice. An actor handles the messages from one process in the order in which they were
+ * posted. */
 static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message *message)
 {
     struct homes_judge *judge = judge_of(actor);
@@ -90,24 +101,27 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
     if (message->context != NULL) {
         answer_message(judge, message->context);
     }
+
     QVT_TRY(write_effect(actor));
     if (message->timer != NULL) {
         stored->ticked_us = now_us(judge);
         return QVT_OK;
     }
+
     memcpy(&number, message->bytes.data, sizeof number);
     struct sent_message *sent = &judge->messages[number];
     if ((sent->is_handled || number < stored->last_message[sent->process]) && promises_one_owner(judge)) {
         BROKEN(judge, "actor %s handles message %" PRIu32 " %s", actor->actor_id, number,
                sent->is_handled ? "twice" : "out of order");
     }
+
     sent->is_handled = true;
     stored->last_message[sent->process] = number;
     stored->handled_us = now_us(judge);
     return QVT_OK;
 }
 
-/* Now and then the storage fails, and the holder gives its move up. */
+/* Saves an actor before a move. During faults, 5 % of the saves fail, so that the silo must abandon the move. */
 static qvt_status save_actor(qvt_homed_actor *actor)
 {
     struct world *world = judge_of(actor)->world;
@@ -128,7 +142,7 @@ void homes_judge_returned(void *silo, const qvt_returned_message *message, uint6
     struct sent_message *sent = message->context;
     (void)holder;
     if (sent == NULL) {
-        return; /* it came in a packet, and the silo that got it first has answered it */
+        return; /* The message moved here with its actor, and the original silo has already returned its context. */
     }
     answer_message(&((struct homed_silo *)silo)->world->homes, sent);
     sent->has_travelled = message->has_travelled;
@@ -136,16 +150,18 @@ void homes_judge_returned(void *silo, const qvt_returned_message *message, uint6
 
 /* ---- slots ---- */
 
-/* Rule: no two silos with leases would run the actors of a slot. Returns how many slots have such a silo. */
+/* Rule: at most one silo with a valid lease runs the actors of a slot. Returns how many slots have such a silo. */
 static uint32_t check_owners(struct homes_judge *judge, bool is_end)
 {
     const struct world *world = judge->world;
     const struct homed_silo *owners[HOME_SLOTS] = {NULL};
     uint32_t owned = 0;
+
     for (const struct homed_silo *silo = world->homed_silos; silo < world->homed_silos + world->silo_count; silo++) {
         if (silo->host == NULL || silo->is_leaving || !host_has_lease(silo->host)) {
             continue;
         }
+
         const struct slot *slots = silo->host->types[0].slots;
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
             if (!slot_runs_actors(&slots[i])) {
@@ -161,7 +177,7 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
     return owned;
 }
 
-/* Rule: the tracker moves no slot because of load or health if it is pinned, or if it has just moved for such a reason. */
+/* Rule: balancing by load or health does not move a pinned slot, or a slot that it has moved in the last minute. */
 static void check_balance(struct homes_judge *judge, const struct home_slot *before, const struct home_slot *now)
 {
     const bool begins = before->target == 0 && now->target != 0 && now->term == before->term;
@@ -174,7 +190,7 @@ static void check_balance(struct homes_judge *judge, const struct home_slot *bef
     }
 }
 
-/* Rule: the terms of a slot only grow, and its silos change only with its terms. */
+/* Rule: the terms of a slot only grow. The slot's holder or target changes only together with a higher term. */
 static void check_block(struct homes_judge *judge, const struct change *change, const struct image *image)
 {
     const struct image *old = store_model_record(&judge->world->store, RECORD_KIND_HOMES, image_key(image));
@@ -182,8 +198,9 @@ static void check_block(struct homes_judge *judge, const struct change *change, 
     bool is_read = home_block_read(old == NULL ? qvt_slice_make(NULL, 0) : image_value(old), before) &&
                    home_block_read(image_value(image), now);
     QVT_ASSERT(is_read);
+
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
-        /* The claims of a registration only repeat lost moves, which were checked when they began. */
+        /* A registration only restores moves that the store has lost. The judge checked those when they began. */
         if (change->event != CHANGE_EVENT_SILO_REGISTERED) {
             check_balance(judge, &before[i], &now[i]);
         }
@@ -205,7 +222,7 @@ void homes_judge_append(struct homes_judge *judge, const struct change *change)
     }
 }
 
-/* ---- the sender ---- */
+/* ---- sending messages ---- */
 
 static void send_message(struct homes_judge *judge, struct homed_silo *silo, uint32_t actor)
 {
@@ -226,6 +243,7 @@ static void run_next(struct event *event)
     struct world *world = judge->world;
     uint32_t first = (uint32_t)(now_us(judge) / SEND_EVERY_US * ACTORS_A_ROUND % HOMES_ACTORS);
     (void)check_owners(judge, false);
+
     for (unsigned i = 0; i < world->silo_count; i++) {
         for (uint32_t k = 0; k < ACTORS_A_ROUND && homed_silo_is_responsive(&world->homed_silos[i]); k++) {
             send_message(judge, &world->homed_silos[i], first + k);
@@ -244,19 +262,22 @@ void homes_judge_init(struct homes_judge *judge, struct world *world)
     timeline_set(&world->timeline, &judge->next, now_us(judge));
 }
 
-/* Rules: in the end every slot has one owner, every actor gets messages and its timer, and no move has lost a message. */
+/* Rules: in the end every slot has one owner, every actor gets messages and its timer, and no move has lost a
+ * message. */
 void homes_judge_end(struct homes_judge *judge)
 {
     uint32_t owned = check_owners(judge, true);
     if (owned < HOME_SLOTS) {
         BROKEN(judge, "only %" PRIu32 " slots have an owner when nothing is wrong", owned);
     }
+
     for (uint32_t i = 0; i < HOMES_ACTORS; i++) {
         const struct stored_actor *stored = &judge->actors[i];
         if (stored->handled_us < now_us(judge) - RECENT_US || stored->ticked_us < now_us(judge) - RECENT_US) {
             BROKEN(judge, "actor %" PRIu32 " gets no messages or has lost its timer when nothing is wrong", i);
         }
     }
+
     for (uint32_t i = 0; i + ACTORS_A_ROUND * WORLD_WATCHES < judge->message_count; i++) {
         const struct sent_message *sent = &judge->messages[i];
         if (!sent->is_answered || (sent->has_travelled && !sent->is_handled && !judge->may_lose_messages)) {

@@ -1,5 +1,5 @@
-/* The rules of homes. The judge is also the application of the silos: its actors count their messages in a storage, and it
- * sends them messages on every silo all the time. */
+/* Checks the rules of homes, above all that only one silo at a time runs an actor. To observe that, the judge also
+ * provides the application: it implements the actors, and keeps sending them messages through every silo. */
 #ifndef QVT_TESTS_SIMULATION_HOMES_JUDGE_H
 #define QVT_TESTS_SIMULATION_HOMES_JUDGE_H
 
@@ -10,12 +10,15 @@
 #define HOMES_MESSAGES 65536u
 #define HOMES_PROCESSES 256u
 
-/* An actor as the storage knows it. */
+/* An actor's state in the application's simulated database. */
 struct stored_actor {
-    uint64_t etag; /* counts its effects */
+    uint64_t etag; /* Grows by one with each write of the actor. */
     uint64_t term;
-    uint64_t process;                       /* that wrote last */
-    uint32_t last_message[HOMES_PROCESSES]; /* by the process that got the message first */
+    uint64_t process; /* The process that wrote last. */
+
+    /* For each process, the number of the last handled message that was posted there. */
+    uint32_t last_message[HOMES_PROCESSES];
+
     int64_t handled_us;
     int64_t ticked_us;
 };
@@ -23,7 +26,7 @@ struct stored_actor {
 struct sent_message {
     uint8_t process;
     bool is_handled;
-    bool is_answered; /* handle or on_returned got its context */
+    bool is_answered; /* The host has passed the message's context to `handle` or `on_returned`. */
     bool has_travelled;
 };
 
@@ -34,25 +37,30 @@ struct homes_judge {
     struct sent_message messages[HOMES_MESSAGES];
     uint32_t message_count;
     uint64_t processes;
-    bool may_lose_messages;       /* something else than a move has happened to the silos */
-    bool acted_on_unnoticed_loss; /* trackers acted on such a loss, so only the etags protect the actors from now on */
+    bool may_lose_messages; /* The story has faults, or a drain has timed out. */
+
+    /* Trackers acted before they noticed a loss of data. From then on, the judge allows two owners of a slot. */
+    bool acted_on_unnoticed_loss;
+
     struct event next;
 
-    /* What the run came to. */
+    /* Statistics for the summary that main.c prints. */
     uint64_t calls;
-    uint64_t arrivals;   /* actors that started from a packet */
-    uint64_t load_moves; /* that began because of load or health */
+    uint64_t arrivals;   /* How many actors have arrived from another silo. */
+    uint64_t load_moves; /* How many moves began because of load or health. */
 };
 
+/* Defines the actor type and starts sending messages. Call it before the silos are initialized. */
 void homes_judge_init(struct homes_judge *judge, struct world *world);
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void homes_judge_append(struct homes_judge *judge, const struct change *change);
 
-/* The `give_back` of a host_driver, whose data is a homed_silo. */
+/* Notes a message that the host returns unhandled. It is the callback host_driver.give_back, and `silo` is a struct
+ * homed_silo. */
 void homes_judge_returned(void *silo, const qvt_returned_message *message, uint64_t holder);
 
-/* Nothing is wrong any more, and everything has settled. */
+/* Checks that all slots have owners, all actors run, and no message is lost. Call it at the end of a story. */
 void homes_judge_end(struct homes_judge *judge);
 
 #endif

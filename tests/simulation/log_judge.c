@@ -1,3 +1,10 @@
+/* The judge checks at three moments:
+ *
+ * 1. Before each append, it checks the order of the log, conditional writes and the states of silos.
+ * 2. For each reply, it checks that the answer was true at some time during the call.
+ * 3. At the end, it checks that trackers have noticed lost changes and restored lost policies.
+ *
+ * If the store loses data during a call, the judge skips the checks that compare with the state before the call. */
 #include "tests/simulation/log_judge.h"
 
 #include <inttypes.h>
@@ -57,7 +64,8 @@ void log_judge_cluster_deleted(struct log_judge *judge)
 {
     const struct token_log *last = &judge->logs[judge->log_count - 1];
     judge->epoch++;
-    /* What was made for the requests is gone: a late one may be carried out again. */
+
+    /* The store no longer knows the request ids, so a late retry may be applied again. */
     memset(judge->request_tokens, 0, sizeof judge->request_tokens);
     world_trace(judge->world, "the store forgets %.4s at revision %" PRIu64, last->store_id, last->head);
 }
@@ -73,25 +81,30 @@ void log_judge_new_store_id(struct log_judge *judge)
     log->tokens[log->head] = head->token;
 }
 
-/* Rule: one revision after the other, each following the token before, in one store_id after the other. */
+/* Rule: within a store id, revisions are consecutive, and each change names the token of the previous change. */
 static void check_chain(struct log_judge *judge, const struct change *change)
 {
     struct token_log *log = find_log(judge, change->position.store_id);
     if (log == NULL) {
         log = begin_log(judge, change->position.store_id);
     }
-    /* A refill begins at any revision. It may arrive a second time if a fail-over has lost it. */
+
+    /* A tracker that refills an empty store may begin at any revision. It may do so twice if a fail-over loses the
+     * refill. */
     if (log->head == 0) {
         log->head = change->position.revision - 1;
     }
+
     if (change->position.revision != log->head + 1) {
         BROKEN(judge, "a change is appended at revision %" PRIu64 " after %" PRIu64, change->position.revision,
                log->head);
         return;
     }
+
     if (change->position.token == 0 || change->previous_token != log->tokens[log->head]) {
         BROKEN(judge, "revision %" PRIu64 " does not follow the token before it", change->position.revision);
     }
+
     QVT_ASSERT(change->position.revision < LOG_JUDGE_LOG);
     log->head = change->position.revision;
     log->tokens[log->head] = change->position.token;
@@ -106,13 +119,14 @@ static bool is_lost(const struct log_judge *judge, uint64_t token)
     return i < judge->lost_count;
 }
 
-/* Rule: a request is carried out once, unless the store lost what was made for it. */
+/* Rule: a request is applied only once, unless the store has lost its change. */
 static void check_applied_once(struct log_judge *judge, const struct change *change)
 {
     uint64_t number = world_request_number(change->request_id);
     if (number == 0) {
         return;
     }
+
     QVT_ASSERT(number < LOG_JUDGE_REQUESTS);
     if (judge->request_tokens[number] != 0 && !is_lost(judge, judge->request_tokens[number])) {
         BROKEN(judge, "request q%" PRIu64 " is carried out a second time at revision %" PRIu64, number,
@@ -121,7 +135,7 @@ static void check_applied_once(struct log_judge *judge, const struct change *cha
     judge->request_tokens[number] = change->position.token;
 }
 
-/* Rule: a write with if_match finds the record as its sender saw it. */
+/* Rule: a write with if_match succeeds only if the record has that etag. */
 static void check_condition(struct log_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < LOG_JUDGE_CONDITIONS && change->request_id.len > 0; i++) {
@@ -129,10 +143,12 @@ static void check_condition(struct log_judge *judge, const struct change *change
         if (!qvt_slice_equal(qvt_slice_text(condition->request_id), change->request_id)) {
             continue;
         }
-        /* A deletion puts an entry of the audit log. */
+
+        /* A deletion also writes a record, namely an entry of the audit log. That entry is not the write's subject. */
         bool is_put = change->put_count > 0 && !record_is_for_upgrades(image_kind(change->puts[0]));
         uint32_t kind = is_put ? image_kind(change->puts[0]) : change->deletes[0].kind;
         qvt_slice key = is_put ? image_key(change->puts[0]) : change->deletes[0].key;
+
         char etag[POSITION_TEXT_MAX] = "";
         world_etag(judge->world, store_model_record(&judge->world->store, kind, key), etag);
         if (strcmp(etag, condition->if_match) != 0) {
@@ -141,7 +157,7 @@ static void check_condition(struct log_judge *judge, const struct change *change
     }
 }
 
-/* Rule: no incarnation expires whose renewal was confirmed, within its lease. */
+/* Rule: a silo does not expire before the end of a lease that a tracker has confirmed. */
 static void check_expired(struct log_judge *judge, const struct mirror_silo *silo)
 {
     int64_t now_us = judge->world->timeline.now_us;
@@ -155,7 +171,8 @@ static void check_expired(struct log_judge *judge, const struct mirror_silo *sil
     }
 }
 
-/* Rules: an incarnation's status only moves forward and DEAD is final; a higher incarnation supersedes for ever. */
+/* Rules: a silo's incarnation never decreases. Within an incarnation, its status only moves forward. Two processes
+ * never share an incarnation. */
 static void check_silo(struct log_judge *judge, const struct change *change, struct image *image)
 {
     struct mirror_silo silo;
@@ -163,14 +180,17 @@ static void check_silo(struct log_judge *judge, const struct change *change, str
     struct image *before = store_model_record(&judge->world->store, RECORD_KIND_SILO, image_key(image));
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
+
     world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %d", (int)silo.id.len, (const char *)silo.id.data,
                 silo.incarnation, silo.status);
     if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
         check_expired(judge, &silo);
     }
+
     if (before == NULL) {
         return;
     }
+
     status = silo_view_parse(&old, before);
     QVT_ASSERT(status == QVT_OK);
     if (silo.incarnation < old.incarnation || (silo.incarnation == old.incarnation && silo.status < old.status)) {
@@ -178,6 +198,7 @@ static void check_silo(struct log_judge *judge, const struct change *change, str
                (int)silo.id.len, (const char *)silo.id.data, old.incarnation, old.status, silo.incarnation,
                silo.status);
     }
+
     bool same = qvt_slice_equal(silo.instance_id, old.instance_id);
     if (silo.incarnation == old.incarnation && silo.instance_id.len > 0 && old.instance_id.len > 0 && !same) {
         BROKEN(judge, "two instances of silo %.*s have incarnation %" PRIu64, (int)silo.id.len,
@@ -185,7 +206,7 @@ static void check_silo(struct log_judge *judge, const struct change *change, str
     }
 }
 
-/* Whoever writes a policy after it was lost has said what it is to be. */
+/* Trackers need not restore a lost policy if a client has since set or deleted it. */
 static void forget_lost_policy(struct log_judge *judge, qvt_slice key)
 {
     for (size_t i = 0; i < judge->policy_count; i++) {
@@ -214,10 +235,12 @@ void log_judge_append(struct log_judge *judge, const struct change *change)
     world_trace(judge->world, "revision %" PRIu64 " of %.4s event %u puts %zu request %.*s", change->position.revision,
                 change->position.store_id, change->event, change->put_count, (int)change->request_id.len,
                 (const char *)change->request_id.data);
+
     check_chain(judge, change);
     check_applied_once(judge, change);
     check_condition(judge, change);
     forget_rewritten_policies(judge, change);
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
             check_silo(judge, change, change->puts[i]);
@@ -225,7 +248,7 @@ void log_judge_append(struct log_judge *judge, const struct change *change)
     }
 }
 
-/* ---- what is shown ---- */
+/* ---- positions that trackers show ---- */
 
 static bool is_in_log(struct log_judge *judge, const struct position *position)
 {
@@ -251,13 +274,13 @@ void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, co
     log_judge_position(judge, tracker->name, after);
 }
 
-/* ---- what clients are told ---- */
+/* ---- replies to clients ---- */
 
 void store_state_init(struct store_state *at_send, struct world *world, const struct call_args *args)
 {
     bool policy = args->kind == CALL_SET_POLICY || args->kind == CALL_DELETE_POLICY || args->kind == CALL_GET_POLICY;
     struct image *record = args->kind >= CALL_FIND
-                               ? NULL /* the answer is about more than one record */
+                               ? NULL /* These methods read more than one record. */
                                : store_model_record(&world->store, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO,
                                                     qvt_slice_text(args->key));
     at_send->head = world->store.primary.head;
@@ -276,6 +299,7 @@ static void note_confirmed_lease(struct log_judge *judge, uint64_t incarnation, 
     while (i < judge->confirmed_count && judge->confirmed[i].incarnation != incarnation) {
         i++;
     }
+
     if (i == judge->confirmed_count) {
         QVT_ASSERT(i < LOG_JUDGE_LEASES);
         judge->confirmed[judge->confirmed_count++] = (struct confirmed_lease){incarnation, until_us};
@@ -284,7 +308,7 @@ static void note_confirmed_lease(struct log_judge *judge, uint64_t incarnation, 
     }
 }
 
-/* Whether the record was the same from when the call was sent until now. */
+/* Returns whether the record was the same from when the call was sent until now. */
 static bool is_record_unchanged(const struct log_judge *judge, const struct store_state *at_send)
 {
     const struct store_model *store = &judge->world->store;
@@ -297,7 +321,7 @@ static bool is_record_unchanged(const struct log_judge *judge, const struct stor
     return store_model_record(store, image_kind(at_send->record), image_key(at_send->record)) == at_send->record;
 }
 
-/* Rule: a refusal is an answer about a head of the time of the call. */
+/* Rule: the reason for a refusal was true during the call. `silo` is a record that did not change in that time. */
 static void check_silo_refusal(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                                const struct mirror_silo *silo)
 {
@@ -322,13 +346,16 @@ static void check_refusal(struct log_judge *judge, const struct call_args *args,
     if (strcmp(reply->reason, "HISTORY_LOST") == 0 && judge->epoch == 0) {
         BROKEN(judge, "min_position %" PRIu64 " is called lost, and is in the log", args->min_position.revision);
     }
+
     if (!is_record_unchanged(judge, at_send)) {
         return;
     }
+
     world_etag(judge->world, at_send->record, etag);
     if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, args->if_match) == 0) {
         BROKEN(judge, "if_match %s of %s is refused, and was right all the time", args->if_match, args->key);
     }
+
     struct mirror_silo silo;
     if (at_send->record != NULL && image_kind(at_send->record) == RECORD_KIND_SILO &&
         silo_view_parse(&silo, at_send->record) == QVT_OK && (call_is_write(args) || args->kind == CALL_HEARTBEAT)) {
@@ -344,7 +371,8 @@ static bool is_own_change(const struct log_judge *judge, const struct call_args 
            qvt_slice_equal(change->request_id, qvt_slice_text(args->request_id));
 }
 
-/* Rules: an acknowledged write is in the log; that nothing was to be changed is an answer about a head of that time. */
+/* Rules: an acknowledged write is in the log. If a tracker answers that nothing had to change, its state is at least as
+ * new as the store was when the client sent the call. */
 static void check_write(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                         const struct store_state *at_send)
 {
@@ -354,6 +382,7 @@ static void check_write(struct log_judge *judge, const struct call_args *args, c
     if (lost != NULL) {
         lost->acknowledged = true;
     }
+
     bool comparable = at_send->epoch == judge->epoch && at_send->head.revision > 0 &&
                       strcmp(at_send->head.store_id, reply->position.store_id) == 0;
     if (comparable && reply->position.revision < at_send->head.revision &&
@@ -363,7 +392,8 @@ static void check_write(struct log_judge *judge, const struct call_args *args, c
     }
 }
 
-/* Rules: a read is not older than its min_position; a linearizable one than what was there when it was sent. */
+/* Rules: a read is not older than its min_position. A linearizable read is not older than the store was when the client
+ * sent the call. */
 static void check_read(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                        const struct store_state *at_send)
 {
@@ -373,6 +403,7 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
     if (strcmp(least->store_id, reply->position.store_id) == 0 && reply->position.revision < least->revision) {
         BROKEN(judge, "a read of %s is older than its min_position", args->key);
     }
+
     bool comparable = args->linearizable && at_send->epoch == judge->epoch && !reply->stale;
     if (comparable && at_send->head.revision > 0 &&
         (strcmp(at_send->head.store_id, reply->position.store_id) != 0 ||
@@ -380,8 +411,10 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
         BROKEN(judge, "a linearizable read of %s shows revision %" PRIu64 ", and %" PRIu64 " was there before",
                args->key, reply->position.revision, at_send->head.revision);
     }
+
     char etag[POSITION_TEXT_MAX] = "";
-    /* Until a loss is noticed, reads show what was lost. */
+
+    /* A tracker that has not noticed a loss of data may still return lost records. */
     bool is_current = strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0;
     if (at_send->record != NULL && is_current && is_record_unchanged(judge, at_send) &&
         find_lost(judge, &reply->position) == NULL &&
@@ -403,7 +436,7 @@ void log_judge_reply(struct log_judge *judge, const struct call_args *args, cons
         check_refusal(judge, args, reply, at_send);
     } else if (args->kind == CALL_HEARTBEAT) {
         log_judge_position(judge, args->key, &reply->position);
-        /* A fail-over loses renewals too. */
+        /* Ignore the renewal if the store lost data during the call, because the renewal may be lost too. */
         if (at_send->epoch == judge->epoch) {
             note_confirmed_lease(judge, reply->incarnation, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
         }
@@ -436,15 +469,18 @@ void log_judge_after_data_loss(struct log_judge *judge)
     judge->epoch++;
     judge->confirmed_count = 0;
     struct token_log *log = judge->log_count == 0 ? NULL : &judge->logs[judge->log_count - 1];
+
     if (log == NULL) {
         return;
     }
+
     uint64_t kept = strcmp(log->store_id, head->store_id) == 0 ? head->revision : 0;
     for (; log->head > kept; log->head--) {
-        /* A history that was restored has no changes before its first one. */
+        /* A restored log may begin above revision 1, so the lower revisions have no change. */
         if (log->tokens[log->head] == 0) {
             continue;
         }
+
         QVT_ASSERT(judge->lost_count < LOG_JUDGE_LOST);
         struct lost_change *lost = &judge->lost[judge->lost_count++];
         *lost = (struct lost_change){.position = {.revision = log->head, .token = log->tokens[log->head]}};
@@ -457,20 +493,25 @@ void log_judge_after_data_loss(struct log_judge *judge)
 void log_judge_before_emptying(struct log_judge *judge)
 {
     const struct store_node *node = &judge->world->store.primary;
-    /* What was made for the requests is gone: they may be carried out again. */
+
+    /* The store loses the request ids, so a retry may be applied again. */
     memset(judge->request_tokens, 0, sizeof judge->request_tokens);
-    /* If admins delete the cluster, a replica that missed a whole history cannot tell whether that was such a deletion. */
+
+    /* A tracker that has never seen the current store id cannot know whether an admin deleted the cluster meanwhile. So
+     * that tracker need not restore older policies. */
     for (size_t i = 0; judge->world->deletes && node->head.revision > 0 && i < judge->policy_count; i++) {
         struct position first = node->head;
         uint64_t processes[WORLD_TRACKERS];
         first.revision = 0;
         judge->policies[i].known_by &= trackers_that_reached(judge, &first, processes);
     }
+
     for (size_t i = 0; i < node->record_count; i++) {
         qvt_slice key = image_key(node->records[i]);
         if (image_kind(node->records[i]) != RECORD_KIND_POLICY) {
             continue;
         }
+
         forget_lost_policy(judge, key);
         QVT_ASSERT(judge->policy_count < LOG_JUDGE_POLICIES && key.len < sizeof judge->policies[0].key);
         struct lost_policy *lost = &judge->policies[judge->policy_count++];
@@ -480,7 +521,7 @@ void log_judge_before_emptying(struct log_judge *judge)
     }
 }
 
-/* Whether one of these replicas is still the process that it was. */
+/* Returns whether any tracker in the bit mask still has the process number that `processes` has for it. */
 static bool has_survivor(const struct log_judge *judge, unsigned trackers, const uint64_t *processes)
 {
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
@@ -491,7 +532,7 @@ static bool has_survivor(const struct log_judge *judge, unsigned trackers, const
     return false;
 }
 
-/* Rule: a policy that the store lost comes back if a replica that knew it lives on. */
+/* Rule: a lost policy is restored if a tracker that knew it has not restarted. */
 static void check_policies(struct log_judge *judge)
 {
     for (size_t i = 0; i < judge->policy_count; i++) {
@@ -515,7 +556,7 @@ static bool is_living(const struct store_node *node, uint64_t incarnation)
     return i < node->record_count;
 }
 
-/* Rule: no lease stays that no living silo has. */
+/* Rule: in the end, every lease belongs to a living silo. */
 static void check_leases(struct log_judge *judge)
 {
     const struct store_node *node = &judge->world->store.primary;
@@ -527,8 +568,8 @@ static void check_leases(struct log_judge *judge)
     }
 }
 
-/* Rule: what a fail-over lost, and somebody had seen, belongs to a store_id that is closed; unless an append that was
- * repeated made the same change again. */
+/* Rule: if the store lost a change that a surviving tracker had seen, the store has a new store id in the end. This
+ * does not apply if a retried append wrote the same change again. */
 void log_judge_end(struct log_judge *judge)
 {
     const struct position *head = &judge->world->store.primary.head;
@@ -539,6 +580,7 @@ void log_judge_end(struct log_judge *judge)
             BROKEN(judge, "revision %" PRIu64 " was lost, and its store_id goes on", lost->position.revision);
         }
     }
+
     check_policies(judge);
     check_leases(judge);
 }

@@ -1,4 +1,6 @@
-/* The rules that hold at every step, whatever fails: what the log takes, what mirrors show, what clients are told. */
+/* Checks the basic rules of consistency, in every kind of story. The judge keeps its own copy of the store's log. It
+ * compares each append, each tracker's position and each reply with that copy, and reports violations with
+ * world_broken. */
 #ifndef QVT_TESTS_SIMULATION_LOG_JUDGE_H
 #define QVT_TESTS_SIMULATION_LOG_JUDGE_H
 
@@ -16,35 +18,35 @@ struct tracker;
 #define LOG_JUDGE_REQUESTS 65536u
 #define LOG_JUDGE_POLICIES 32u
 
-/* One store_id's history: tokens by revision, as the primary has them. */
+/* The log of one store id. tokens[r] is the random token that identifies the change with revision r. */
 struct token_log {
     char store_id[STORE_ID_LEN + 1u];
     uint64_t head;
     uint64_t tokens[LOG_JUDGE_LOG];
 };
 
-/* A change that a fail-over dropped. */
+/* A change that the store has lost. */
 struct lost_change {
     struct position position;
     bool acknowledged;
-    unsigned seen_by; /* a bit a replica whose mirror had it then */
+    unsigned seen_by; /* A bit mask of the trackers that had seen the change. */
     uint64_t processes[8];
 };
 
-/* A renewal that a silo was told of. */
+/* A lease renewal that a tracker has confirmed to a silo. */
 struct confirmed_lease {
     uint64_t incarnation;
-    int64_t until_us; /* of the timeline, at the least */
+    int64_t until_us; /* The lease must last at least until this time of the simulation. */
 };
 
-/* A policy that the store lost, and the replicas that knew it then. */
+/* A policy that the store lost, and the trackers that knew it then. */
 struct lost_policy {
     char key[16];
-    unsigned known_by; /* a bit a replica */
+    unsigned known_by; /* A bit mask of tracker indexes. */
     uint64_t processes[8];
 };
 
-/* A write that holds only while a record is as its sender saw it. */
+/* A conditional write, which may succeed only if the record still has the etag in if_match. */
 struct condition {
     char request_id[24];
     char if_match[POSITION_TEXT_MAX];
@@ -62,10 +64,14 @@ struct log_judge {
     size_t confirmed_count;
     struct condition conditions[LOG_JUDGE_CONDITIONS];
     size_t condition_next;
-    uint64_t request_tokens[LOG_JUDGE_REQUESTS]; /* the token of the change that was made for each request; 0: none */
-    int64_t appended_us;                         /* when the log grew last */
-    uint64_t epoch;                              /* counts what happened to the store's data from outside */
-    /* What the run came to. */
+
+    /* For each request number, the token of the change that it caused, or 0. */
+    uint64_t request_tokens[LOG_JUDGE_REQUESTS];
+
+    int64_t appended_us; /* The time of the last append. */
+    uint64_t epoch;      /* Grows with each loss of data, new store id and deletion of the cluster. */
+
+    /* Statistics for the summary that main.c prints. */
     uint64_t changes;
     uint64_t acknowledged;
     uint64_t refused;
@@ -76,48 +82,50 @@ struct log_judge {
     uint64_t reads;
 };
 
-/* The store as a call found it when it was sent. */
+/* The state of the store at the moment when a client sent a call. */
 struct store_state {
     struct position head;
-    struct image *record; /* a reference; NULL: none */
+    struct image *record; /* A counted reference to the record that the call is about, or NULL. */
     uint64_t epoch;
 };
 
+/* Captures the store's head and the call's record. store_state_deinit releases the record. */
 void store_state_init(struct store_state *at_send, struct world *world, const struct call_args *args);
 void store_state_deinit(struct store_state *at_send);
 
 void log_judge_init(struct log_judge *judge, struct world *world);
 
-/* A conditional write is about to be sent. */
+/* Remembers the etag of a conditional write. Call it before the write is sent. */
 void log_judge_conditional_write(struct log_judge *judge, const struct call_args *args);
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void log_judge_append(struct log_judge *judge, const struct change *change);
 
-/* A client was answered, or waited in vain. */
+/* Checks the result of a call, which may be a timeout. */
 void log_judge_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                      const struct store_state *at_send);
 
-/* A replica's mirror moved. `before` is at revision 0 when it is a new process's. */
+/* Checks that a tracker has moved to a valid position, and not backwards. For a new process, `before` has revision
+ * 0. */
 void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
                       const struct position *after);
 
-/* Somebody showed this position: it must be a change of that history. */
+/* Checks that the position is in the log, or was there before a loss of data. `who` names its source in the report. */
 void log_judge_position(struct log_judge *judge, const char *who, const struct position *position);
 
-/* The store is about to lose everything: the replicas still know its policies. */
+/* Notes which trackers know each policy, because they must restore it. Call it before the store is emptied. */
 void log_judge_before_emptying(struct log_judge *judge);
 
-/* The primary's data is another one now: what it lost is remembered. */
+/* Notes which changes the store has lost. Call it after a fail-over, and after the store was emptied. */
 void log_judge_after_data_loss(struct log_judge *judge);
 
-/* The primary's history was closed: it goes on under another store_id. */
+/* Starts a new copy of the log. Call it after the store has got a new store id. */
 void log_judge_new_store_id(struct log_judge *judge);
 
-/* The store has forgotten a deleted cluster. */
+/* Call it after the store has removed the data of a deleted cluster. */
 void log_judge_cluster_deleted(struct log_judge *judge);
 
-/* Nothing is wrong any more, and everything has settled. */
+/* Checks that the cluster has recovered from each loss of data. Call it at the end of a story. */
 void log_judge_end(struct log_judge *judge);
 
 #endif

@@ -1,8 +1,12 @@
-/* Runs one story for each seed. If a story breaks a rule, it prints the rule and the command that repeats the story, and
- * goes on. With --expect-broken, it ends at the first such story, and fails if there is none.
+/* The simulation's command line. The program runs one story (a simulated scenario) for each seed. If a story breaks a
+ * rule, the program prints the rule and the command that repeats the story, and continues with the next seed.
  *
- * A broken invariant counts as a broken rule. But a mutant tests either the judges or one invariant. So --expect-broken
- * ignores invariants, unless --invariant names one. The run then fails if anything else breaks first. */
+ * --expect-broken is for mutants, which are builds with a deliberate bug. The program then ends at the first story that
+ * breaks a rule, and fails if there is none.
+ *
+ * A broken invariant of the tracker's code counts as a broken rule. But a mutant tests either the judges or one
+ * invariant. So --expect-broken ignores invariants, unless --invariant names one. The run then fails if anything else
+ * breaks first. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,17 +16,18 @@
 #include "tests/invariants/report.h"
 #include "tests/simulation/world.h"
 
-enum { BROKEN_MAX = 20 }; /* a run ends after so many broken stories */
+enum { BROKEN_MAX = 20 }; /* The program ends after this many failed stories. */
 
 struct run_plan {
     uint64_t from;
     uint64_t count;
     bool tracing;
     enum story story;
-    bool expects_broken;   /* a mutant is planted: a rule must not hold */
-    const char *invariant; /* the beginning of the invariant that the mutant must break; NULL: none */
+    bool expects_broken;   /* The build has a deliberate bug, so some story must break a rule. */
+    const char *invariant; /* Text that identifies the invariant that the mutant must break, or NULL. */
 };
 
+/* Statistics of all stories, which the program prints at its end. */
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
@@ -76,6 +81,7 @@ static void add_common_totals(const struct log_judge *judge, const struct upgrad
     total.drained += upgrades->drained;
     total.called += upgrades->called;
     total.retirable += upgrades->retirable;
+
     total.changes += judge->changes;
     total.acknowledged += judge->acknowledged;
     total.refused += judge->refused;
@@ -110,6 +116,7 @@ static void add_services(const struct world *world)
     total.unreachable += world->reach.unreachable;
     total.stopped += world->reach.stopped;
     total.excused += world->reach.excused;
+
     for (unsigned i = 0; i < TEAMS; i++) {
         total.by_hand += world->teams[i].has_started_by_hand;
         total.unguarded += world->services.cases[i].was_forgotten;
@@ -203,6 +210,7 @@ int main(int argc, char **argv)
     unsigned broken = 0;
     for (uint64_t seed = plan.from; seed < plan.from + plan.count && broken < broken_max; seed++) {
         world_run(&world, seed, plan.story, plan.tracing);
+
         add_common_totals(&world.log_judge, &world.upgrades);
         add_release(&world);
         add_services(&world);
@@ -211,6 +219,7 @@ int main(int argc, char **argv)
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;
         total.blamed += world.homes.acted_on_unnoticed_loss;
+
         if (world.broken[0] != '\0') {
             print_broken(&plan, seed, world.broken, argv[0]);
             broken++;

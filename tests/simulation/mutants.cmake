@@ -1,8 +1,8 @@
-# The faults that the simulation must find. CMakeLists.txt builds them, and tools/lint/mutants.cmake checks their quotes.
+# Deliberate bugs that the simulation must find. CMakeLists.txt builds them, and tools/lint/mutants.cmake checks their quotes.
 #
 #   qvt_mutant(<name> <file> <from> <to> [<argument>...])
-#       The simulation with a copy of the file, in which <to> replaces <from>. The file must have <from> exactly once.
-#       The arguments go to the simulation, and some story must then break a rule. No product has the copy.
+#       Builds the simulation with a copy of the file, in which <to> replaces <from>. The file must have <from> exactly once.
+#       The arguments go to the simulation, and some story must then break a rule.
 
 qvt_mutant(lost_compare tests/simulation/store_model.c
     "if (!position_equal(append->expected, &store->primary.head)) {"
@@ -29,7 +29,7 @@ qvt_mutant(asked_for_and_retirable server/control/drains/versions.c
     "version->caller_count > 0 ? VERSION_IN_USE : "
     "")
 
-# The same for stories with homes.
+# Mutants for stories with homes.
 qvt_mutant(lease_not_awaited server/replica/homes/homes.c
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes)
@@ -61,7 +61,7 @@ qvt_mutant(runs_after_sending client/lib/host/homes/slot.c
     "slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP"
     "SLOT_DECLINING" --homes)
 
-# The same for stories of releases.
+# Mutants for stories of releases.
 qvt_mutant(time_of_step_before server/control/rollouts/measure.c
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
@@ -99,7 +99,7 @@ qvt_mutant(replaced_stays_open server/propose/rollouts/rollout_draft.c
     "rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED)"
     "(void)ROLLOUT_STATE_REPLACED" --releases)
 
-# The same for stories of services.
+# Mutants for stories of services.
 qvt_mutant(no_limit_of_load common/rules/rollouts/shares.c
     "lineup->max_load * silos"
     "100.0 * silos" --services)
@@ -113,7 +113,7 @@ qvt_mutant(only_one_service_judged common/rules/placement.c
     "build->service != judged &&"
     "judged == NULL &&" --services)
 
-# The same for builds that callers cannot reach.
+# Mutants for builds that callers cannot reach.
 qvt_mutant(first_answer_not_awaited server/control/rollouts/reach.c
     "type->verdict.is_silent = true"
     "(void)type" --services)
@@ -133,7 +133,7 @@ qvt_mutant(complaint_holds_for_ever common/rules/guard/complaints.c
     "memory->is_open = false"
     "(void)memory" --services)
 
-# The same for stories with callers.
+# Mutants for stories with callers.
 qvt_mutant(needed_build_drains server/propose/drains/drain.c
     "QVT_TRY(drains_check_release(draft, silo))"
     "(void)silo" --callers)

@@ -1,16 +1,17 @@
-/* The network between silos with homes. */
+/* The network between silos with homes. It carries pings, and the chunks of data in which actors move to another silo.
+ * homed_silo.h declares its functions. */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "tests/simulation/world.h"
 
-/* A chunk or a ping on its way to the target, and then the answer on its way back. */
+/* A chunk or a ping in flight to another silo. The same struct then carries the answer back. */
 struct peer_message {
-    struct event event; /* first */
+    struct event event; /* Must be the first member, because the callbacks cast it. */
     struct homed_silo *from;
-    uint64_t process; /* that waits for the answer; 0: none */
+    uint64_t process; /* The process that waits for the answer. It is 0 for a duplicate. */
     uint64_t target;
-    struct chunk chunk; /* without data: a ping */
+    struct chunk chunk; /* If the chunk has no data, the message is a ping. */
     qvt_status answer;
     uint64_t received;
     uint8_t data[];
@@ -42,6 +43,7 @@ static void run_arrival(struct event *event)
     struct peer_message *message = (struct peer_message *)event;
     struct world *world = message->from->world;
     int64_t now_us = world->timeline.now_us;
+
     for (struct homed_silo *to = world->homed_silos; to < world->homed_silos + world->silo_count; to++) {
         bool is_linked = to->isolated_until_us <= now_us && message->from->isolated_until_us <= now_us;
         if (to->self.incarnation == message->target && homed_silo_is_responsive(to) && is_linked &&
@@ -53,6 +55,7 @@ static void run_arrival(struct event *event)
             message->answer = counts && !world_loses_message(world) ? answer : QVT_UNAVAILABLE;
         }
     }
+
     event->run = run_answer;
     timeline_set(&world->timeline, event, now_us + world_delay_us(world, 0));
 }

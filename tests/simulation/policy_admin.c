@@ -17,7 +17,7 @@ static void schedule_next_call(struct policy_admin *admin, int64_t least_us, int
                  now(admin) + dice_between(&admin->world->dice, least_us, most_us));
 }
 
-/* Answers of another store_id than the last begin a new reading. */
+/* Keeps the newest position. Revisions of different store ids cannot be compared, so another store id always wins. */
 static void note_position(struct policy_admin *admin, const struct position *position)
 {
     bool other = strcmp(position->store_id, admin->seen.store_id) != 0;
@@ -26,7 +26,8 @@ static void note_position(struct policy_admin *admin, const struct position *pos
     }
 }
 
-/* The store forgets a deleted cluster only if nobody writes to it for a while. */
+/* Pauses all writers for 8 to 18 s, because trackers remove a deleted cluster's data only after a time without
+ * writes. */
 static void pause_all_writers(struct world *world)
 {
     int64_t quiet_us = dice_between(&world->dice, 8000000, 18000000);
@@ -42,16 +43,19 @@ static void on_end(void *data, const struct call_args *args, const struct reply 
     unsigned record = args->key[0] == '\0' ? 0 : 1;
     admin->call = NULL;
     world_trace(admin->world, "admin %d: %s %s", args->kind, qvt_status_text(reply->status), reply->reason);
+
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(admin) < admin->gives_up_us) {
         admin->endpoint = dice_roll(&admin->world->dice, admin->world->tracker_count);
         schedule_next_call(admin, 20000, 300000);
         return;
     }
-    admin->args.key[0] = '?'; /* done */
+
+    admin->args.key[0] = '?'; /* The key "?" means that no request needs a retry. */
     if (args->kind == CALL_DELETE_CLUSTER && reply->status == QVT_OK && dice_per_mille(&admin->world->dice, 700)) {
         pause_all_writers(admin->world);
     }
+
     if (reply->status == QVT_OK) {
         admin->answered++;
         note_position(admin, &reply->position);
@@ -71,15 +75,18 @@ static void choose_request(struct policy_admin *admin)
     *args = (struct call_args){.kind = kinds[dice_roll(&world->dice, sizeof kinds / sizeof kinds[0])]};
     admin->endpoint = dice_roll(&world->dice, world->tracker_count);
     admin->gives_up_us = now(admin) + RETRY_FOR_US;
+
     if (world->deletes && !world->faults_are_over && dice_per_mille(&world->dice, 60)) {
         args->kind = CALL_DELETE_CLUSTER;
         return;
     }
+
     if (args->kind == CALL_GET_SILO) {
         world_pick_silo(world, args->key);
     } else if (dice_per_mille(&world->dice, 500)) {
         args->key[0] = 'A';
     }
+
     if (call_is_write(args)) {
         const char *etag = admin->etags[args->key[0] == '\0' ? 0 : 1];
         world_request_id(world, args->request_id);

@@ -1,4 +1,5 @@
-/* Somebody who reads and sets policies through any replica, guarded by etags, and trusts what he was told last. */
+/* A client that reads, sets and deletes policies through random trackers. It exercises conditional writes and the
+ * consistency options of reads. In some stories, it also deletes the cluster. */
 #ifndef QVT_TESTS_SIMULATION_POLICY_ADMIN_H
 #define QVT_TESTS_SIMULATION_POLICY_ADMIN_H
 
@@ -9,16 +10,17 @@ struct policy_admin {
     unsigned endpoint;
     struct call_args args;
     struct call *call;
-    struct position seen; /* the newest position he was told */
-    char etags[2][POSITION_TEXT_MAX];
+    struct position seen;             /* The newest position that any answer has shown. */
+    char etags[2][POSITION_TEXT_MAX]; /* The last known etags of the default policy and of type A's policy. */
     int64_t gives_up_us;
-    unsigned answered; /* calls that were answered OK */
+    unsigned answered; /* Calls that were answered OK. */
     struct event next;
 };
 
+/* Initializes an admin, which then sends requests by itself until world->is_ending is set. */
 void policy_admin_init(struct policy_admin *admin, struct world *world);
 
-/* The next write goes to this replica: for the end, when each must commit. */
+/* Ends the admin's random requests, and sends one write to this tracker. Reports a broken rule if the write fails. */
 void policy_admin_check_write(struct policy_admin *admin, unsigned tracker);
 
 #endif

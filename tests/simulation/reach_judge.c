@@ -4,7 +4,7 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-/* A caller with a watch has complained after this time, and all trackers know it. No step is shorter. */
+/* A connected caller's complaint reaches all trackers within this time. No rollout step is shorter. */
 enum { COMPLAIN_US = 10000000 };
 
 static int64_t now(const struct reach_judge *judge)
@@ -33,7 +33,7 @@ void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsign
 
 /* ---- completion ---- */
 
-/* Whether the sender avoids two silos of the current build, or its only one. */
+/* Returns whether the caller avoids two silos of the current build, or its only one. */
 static bool seems_cut_off(const struct retrying_caller *caller, const struct team *team)
 {
     const service_message *service = team_service(team);
@@ -55,7 +55,8 @@ static bool has_working_watch(const struct watch_client *watch)
     return watch->watcher != NULL && tracker_is_responsive(watch->tracker) && !watch->tracker->link.cut;
 }
 
-/* A sender that was cut off tries the target again only when its silences are over. */
+/* Updates from when on each caller can complain. A caller that was cut off first avoids the target's silos for a
+ * while. */
 static void update_complaint_times(struct reach_judge *judge, const struct team *team)
 {
     const struct retrying_callers *retrying_callers = &judge->world->retrying_callers;
@@ -69,7 +70,7 @@ static void update_complaint_times(struct reach_judge *judge, const struct team 
     }
 }
 
-/* Whether some sender has had the time and the means to complain. */
+/* Returns whether some caller has been connected long enough to report an unreachable silo. */
 static bool could_any_caller_complain(struct reach_judge *judge, const struct team *team)
 {
     const struct retrying_callers *retrying_callers = &judge->world->retrying_callers;
@@ -81,8 +82,8 @@ static bool could_any_caller_complain(struct reach_judge *judge, const struct te
     return false;
 }
 
-/* Rule: an unreachable build does not complete, unless the team lets it skip. If the build has answered before,
- * only a complaint can show that it is unreachable. */
+/* Rule: an unreachable build does not complete, unless the team lets it skip. If the build has answered before, only a
+ * complaint can show that it is unreachable. */
 void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
 {
     const unsigned build = build_number_of(rollout->target_build->build_id);
@@ -99,7 +100,8 @@ void reach_judge_completion(struct reach_judge *judge, const struct team *team, 
 
 /* ---- the time until the stop ---- */
 
-/* Whether callers complain about the target of a running rollout, the current build answers, and nothing else is wrong. */
+/* Returns whether callers complain about the target of a running rollout, the current build answers, and nothing else
+ * is wrong. */
 static bool must_stop_target(const struct reach_judge *judge, const struct team *team)
 {
     const rollout_message *rollout = team_rollout(team);

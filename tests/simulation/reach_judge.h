@@ -1,41 +1,46 @@
-/* The rules about builds that callers cannot reach (tests/simulation/README.md). The judge goes by the store's records,
- * and by what the story knows: which builds are unreachable, and which have answered. */
+/* Checks that trackers stop the builds that callers cannot reach, and stop no other build for that reason. Unlike the
+ * trackers, the judge knows which builds are really unreachable. A "complaint" is a caller's report that a silo of the
+ * new build has not answered. */
 #ifndef QVT_TESTS_SIMULATION_REACH_JUDGE_H
 #define QVT_TESTS_SIMULATION_REACH_JUDGE_H
 
 #include "tests/simulation/retrying_caller.h"
 
-/* Without faults, trackers must stop an unreachable build in this time. A caller may avoid its silos for 80 s before
- * the complaint, and again before the repeat. The rest is for the next calls and for the reports. */
+/* Without faults, trackers must stop an unreachable build within this time. The stop needs two complaints, and a caller
+ * may avoid the build for 80 s before each. The rest allows for the calls and the reports. */
 #define REACH_JUDGE_STOP_US INT64_C(220000000)
 
-/* What the judge remembers of one service. */
+/* The judge's state for one service. */
 struct reach_case {
     bool has_answered[TEAM_BUILDS];
     bool was_unreachable[TEAM_BUILDS];
-    int64_t can_complain_from_us[RETRYING_CALLERS]; /* from then on, trackers must have heard the sender's complaints */
-    int64_t excused_us;                             /* when the trackers last had no build that they must stop */
+
+    /* From this time on, trackers must have received each caller's complaints. */
+    int64_t can_complain_from_us[RETRYING_CALLERS];
+
+    int64_t excused_us; /* The last time at which there was no build that trackers had to stop. */
 };
 
 struct reach_judge {
     struct world *world;
     struct reach_case cases[TEAMS];
-    /* What the run came to. */
+
+    /* Statistics for the summary that main.c prints. */
     uint64_t unreachable;
     uint64_t stopped;
-    uint64_t excused; /* unreachable builds that completed by an exception */
+    uint64_t excused; /* How many unreachable builds completed because no caller could complain. */
 };
 
-/* A pod of the build has answered a call. */
+/* Notes that a pod of the build has answered a call. */
 void reach_judge_answered(struct reach_judge *judge, const struct team *team, unsigned build);
 
-/* The primary is about to stop the build's rollout as UNREACHABLE. */
+/* Checks that the build really was unreachable. Call it when a tracker stops its rollout as UNREACHABLE. */
 void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsigned build);
 
-/* The primary is about to complete this rollout. */
+/* Checks that the rollout's target is reachable, or that an exception applies. Call it when the rollout completes. */
 void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout);
 
-/* Call it several times a second. */
+/* Checks that trackers stop an unreachable build in time. Call it several times a second. */
 void reach_judge_turn(struct reach_judge *judge, const struct team *team);
 
 #endif

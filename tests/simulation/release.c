@@ -1,3 +1,7 @@
+/* One timer drives the release. Four times a second, it divides the calls among the pods by the shares in the store,
+ * and applies the new version's flaw. It then runs the deployment, the operator and the judges.
+ *
+ * The calls are only counters, which the silos report in their heartbeats. */
 #include "tests/simulation/release.h"
 
 #include <stdio.h>
@@ -13,7 +17,7 @@ static int64_t now(const struct release *release)
     return release->world->timeline.now_us;
 }
 
-/* MINORS stands for any version. */
+/* If `minor` is MINORS, a rollout to any version matches. */
 const rollout_message *release_rollout_to(const struct release *release, unsigned minor)
 {
     const struct store_node *node = &release->world->store.primary;
@@ -50,7 +54,7 @@ bool release_starts_rollout(const struct release *release, const struct change *
            store_model_record(&release->world->store, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
 }
 
-/* The share that the type's state gives to the version, if the version has a pod. */
+/* Returns the share that the store assigns to the version, or 0 if the version has no running pod. */
 static double given_share(const struct release *release, unsigned minor)
 {
     const Quark__Version__V1__ActorTypeState *state = release_type_state(release);
@@ -58,6 +62,7 @@ static double given_share(const struct release *release, unsigned minor)
     if (state == NULL || deployment_running(&release->deployment, minor) == 0) {
         return 0;
     }
+
     format_version(version, minor);
     const double target = state->basis_points / 10000.0;
     return strcmp(state->current_version, version) == 0  ? 1 - target
@@ -73,6 +78,7 @@ double release_share(const struct release *release, unsigned minor)
     for (unsigned each = 0; each < MINORS; each++) {
         given += given_share(release, each);
     }
+
     if (own == 0) {
         return 0;
     }
@@ -112,6 +118,7 @@ static void run_version(struct release *release, unsigned minor)
     const enum flaw flaw = minor == NEW_MINOR && release->flawed_us <= now(release) ? release->flaw : FLAW_NONE;
     const unsigned running = deployment_running(deployment, minor);
     const double share = release_share(release, minor);
+
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         if (!pod_runs(pod) || pod->silo.minor != minor) {
             continue;
@@ -141,7 +148,7 @@ static void find_actor(struct release *release)
     call_new(world, world_any_tracker(world), &args, TURN_US, on_found, release);
 }
 
-/* ---- turns ---- */
+/* ---- the timer ---- */
 
 static void schedule_flaw(struct release *release)
 {
@@ -159,9 +166,11 @@ static void run_turn(struct event *event)
     for (unsigned minor = 0; minor < MINORS; minor++) {
         run_version(release, minor);
     }
+
     if (release->is_automatic) {
         find_actor(release);
     }
+
     deployment_turn(&release->deployment);
     release_operator_turn(&release->releaser);
     release_judge_turn(&release->world->releases);
@@ -179,18 +188,23 @@ void release_init(struct release *release, struct world *world, bool is_automati
     struct dice *dice = &world->dice;
     *release =
         (struct release){.world = world, .is_automatic = is_automatic, .turn = {.index = EVENT_NONE, .run = run_turn}};
+
     release->flaw = dice_per_mille(dice, 400) ? FLAW_NONE : (enum flaw)(1 + dice_roll(dice, FLAWS - 1));
     if (release->flaw != FLAW_NONE && release->flaw <= FLAW_CRASHES) {
         release->flawed_step = dice_roll(dice, UPGRADE_REQUEST_STEPS);
     }
+
     release->flawed_us = release->flawed_step == 0 ? 0 : INT64_MAX;
+
     release->shares = SHARES[dice_roll(dice, sizeof SHARES / sizeof SHARES[0])];
     release->step_ms = 16000 + dice_roll(dice, 8000);
     release->failure_rate = dice_per_mille(dice, 500) ? 0.005 : 0;
     release->rolls_back = dice_per_mille(dice, 500);
+
     const bool harms_pods = dice_per_mille(dice, 400);
     world_trace(world, "the new version %s from step %u on; steps take %u ms, and the first has %u basis points",
                 NAMES[release->flaw], release->flawed_step, release->step_ms, release->shares[0]);
+
     deployment_init(&release->deployment, world, REPLICAS_MAX);
     release->deployment.is_harmed = harms_pods;
     release_operator_init(&release->releaser, world);

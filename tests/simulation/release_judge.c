@@ -4,7 +4,7 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-/* The share follows a new silo with the next change, and a lost message may delay that. */
+/* Trackers must adapt the share to a new silo within this time, which allows for a lost message. */
 #define FOLLOW_US INT64_C(2500000)
 
 enum { HARMS_TO_STOP = 3 };
@@ -14,7 +14,8 @@ void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod
     judge->harmed += pod->silo.minor != OLD_MINOR;
 }
 
-/* While the store lacks the rollout, a tracker that never knew it has no reason to hold a pod back. */
+/* If the store has lost the rollout, a tracker that never saw it reports every pod as ready. The load limit cannot hold
+ * then. */
 void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us)
 {
     judge->was_ready_early |= pod->silo.minor != OLD_MINOR && judge->rollout_lost_us >= asked_us;
@@ -27,14 +28,15 @@ static void note_lost_rollout(struct release_judge *judge)
     }
 }
 
-/* Rule: no step ends in which the new version shows its flaw. */
+/* Rule: the rollout never passes a step in which the new version's flaw is active. */
 static void check_evidence(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
     const step_state_message *step = rollout->step_state;
     bool has_passed = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_COMPLETED ||
                       (step != NULL && step->step == rollout->step && step->passed);
-    /* Without old pods and without a baseline, a mute version looks like a type that nobody calls. */
+
+    /* Without old pods or earlier statistics, a version that reports no calls looks like one that nobody calls. */
     judge->is_flaw_undetectable |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
                                    deployment_running(&release->deployment, OLD_MINOR) == 0;
     if (release_is_flawed(release, rollout) && !judge->is_flaw_undetectable && !release->has_ended &&
@@ -43,8 +45,8 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
     }
 }
 
-/* Rule: a tracker stops a good version only for crashes, and only if its pods were harmed three times. For a
- * rollback after an undone deployment, the version must have lost pods, by harm or to the fix. */
+/* Rule: a tracker stops a good version only for crashes, and only if faults hit its pods three times. As an exception,
+ * a tracker may assume that the deployment was undone if the version lost pods through a fault or the fix. */
 static void check_finding(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
@@ -52,14 +54,15 @@ static void check_finding(struct release_judge *judge, const rollout_message *ro
     bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
     bool looks_undone = rollout->automatic && rollout->decision == NULL &&
                         (judge->harmed > 0 || release_minor(rollout->target_version) < release->releaser.minor);
+
     if (is_good && !(is_for_crashes && judge->harmed >= HARMS_TO_STOP) && !looks_undone) {
         BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
                is_for_crashes ? "crashes" : "calls", judge->harmed);
     }
 }
 
-/* If faults of the trackers make a running pod lose its lease, that harms the pod too, because each expiry is a crash.
- * A pod that was killed or stopped is counted already. */
+/* Counts a running pod as harmed if its lease expires, because trackers take each expiry for a crash. Killed and
+ * suspended pods were counted when the fault hit them. */
 static void note_expiry(struct release_judge *judge, const struct mirror_silo *expired)
 {
     const struct deployment *deployment = &judge->world->release.deployment;
@@ -79,6 +82,7 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
     note_lost_rollout(judge);
     judge->has_completed |= change->event == CHANGE_EVENT_ROLLOUT_COMPLETED;
     judge->was_rolled_back |= change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (change->event == CHANGE_EVENT_SILO_EXPIRED && image_kind(change->puts[i]) == RECORD_KIND_SILO) {
             note_expiry(judge, image_silo(change->puts[i]));
@@ -104,27 +108,32 @@ static bool has_suspects(const struct store_node *node)
     return false;
 }
 
-/* Rule: while no pod is harmed, no pod carries more than twice its even share. An autoscaler or maxUnavailable may
- * take one more pod away, and no tracker has a say in that. After a larger scale-in, after silos were suspect,
- * and after the store has lost a corrected share, a tracker must correct the shares as soon as it can. */
+/* Rule: if no fault hits the pods, no pod carries more than twice its even share. With an autoscaler or maxUnavailable,
+ * one pod may be missing, because trackers cannot prevent its deletion.
+ *
+ * After a scale-in, suspect silos or a loss of data, trackers get time to correct the shares. */
 static void check_load(struct release_judge *judge, unsigned minor)
 {
     const struct release *release = &judge->world->release;
     const struct deployment *deployment = &release->deployment;
     const unsigned own = deployment_running(deployment, minor);
     const unsigned running = deployment_running_all(deployment);
+
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
     const double share = release_share(release, minor);
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
     const int64_t now_us = judge->world->timeline.now_us;
-    /* Suspect silos get no actors, and they need a lease time to recover. */
+
+    /* A suspect silo (one with late heartbeats) gets no actors, and needs up to a lease time to recover. */
     const bool may_have_suspects =
         now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000 || has_suspects(&judge->world->store.primary);
+
     const int64_t balanced_us = judge->balanced_us[minor];
     judge->excused_us = may_have_suspects ? now_us : judge->excused_us;
     const bool has_lost_share = judge->world->store.lost_us >= balanced_us && share > judge->balanced_share[minor];
     const bool needs_tracker =
         deployment->scaled_us >= balanced_us || has_lost_share || judge->excused_us >= balanced_us;
+
     if (share * all <= 2.001 * (own + rounded_off) || may_have_suspects) {
         judge->balanced_us[minor] = now_us;
         judge->balanced_share[minor] = share;
@@ -140,15 +149,18 @@ void release_judge_turn(struct release_judge *judge)
     bool crashes = release->flaw == FLAW_CRASHES && release->flawed_us <= judge->world->timeline.now_us;
     const rollout_message *rollout = release_rollout(release);
     note_lost_rollout(judge);
+
     if (rollout == NULL || release->releaser.minor == FIX_MINOR) {
         return;
     }
+
     const uint32_t share = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_COMPLETED
                                ? ROLLOUT_BASIS_POINTS_ALL
                                : rollout_basis_points(rollout);
     if (share < judge->highest_share) {
         return;
     }
+
     judge->highest_share = share;
     if (!release->deployment.is_harmed && !crashes && !judge->was_rolled_back && !judge->was_ready_early) {
         check_load(judge, OLD_MINOR);

@@ -1,5 +1,5 @@
-/* The rules about evidence and shares in a release (tests/simulation/README.md). They go by what the story knows: the flaw of the new
- * version, and the processes that run. */
+/* Checks a story of --releases: trackers must stop a bad version, let a good one pass, and overload no pod. Unlike the
+ * trackers, the judge knows the new version's flaw, and which processes really run. */
 #ifndef QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
 #define QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
 
@@ -8,32 +8,36 @@
 
 struct release_judge {
     struct world *world;
-    unsigned harmed;           /* how often a pod of the new version may have ended without leaving in order */
-    uint32_t highest_share;    /* of the new version; a store that loses writes may have a lower one for a while */
-    int64_t balanced_us[2];    /* by MINOR: when its pods last kept the limit of their load */
-    double balanced_share[2];  /* its share at that time */
-    int64_t suspected_us;      /* when a tracker last changed which silos are suspect */
-    int64_t excused_us;        /* when suspect silos last excused the load */
-    int64_t rollout_lost_us;   /* when the store last had no rollout after a loss of data */
-    bool was_ready_early;      /* a new pod became ready at such a time */
-    bool is_flaw_undetectable; /* no tracker can know that the new version should have calls */
+    unsigned harmed;          /* How often a pod of a new version may have ended without unregistering. */
+    uint32_t highest_share;   /* The new version's highest share so far. A loss of data may lower the stored share. */
+    int64_t balanced_us[2];   /* For the old and the new version, when its pods were last within the load limit. */
+    double balanced_share[2]; /* The version's share at balanced_us. */
+    int64_t suspected_us;     /* When a tracker last changed which silos are suspect. */
+    int64_t excused_us;       /* When the judge last skipped the load check because of suspect silos. */
+    int64_t rollout_lost_us;  /* When the store last had no rollout after a loss of data. */
+    bool was_ready_early;     /* A new pod became ready while the store had lost the rollout. */
+
+    /* The new version reports no calls, and trackers have no data that shows it should have some. */
+    bool is_flaw_undetectable;
+
     bool has_completed;
-    bool was_rolled_back; /* the old version then gets all actors at once, however few pods it has */
+    bool was_rolled_back; /* A rollback may overload the old version, because it gets all actors at once. */
 };
 
-/* A fault, a cordon or a drain is about to hit the pod, or the deployment deletes it while there are faults. */
+/* Notes that the pod may look crashed to the trackers. Call it before a fault, a cordon or a drain hits the pod, and
+ * before the pod is deleted during faults. */
 void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod);
 
-/* A probe that was sent at this time has made the pod ready. */
+/* Call it when a pod becomes ready. asked_us is the time at which its readiness check was sent. */
 void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us);
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void release_judge_append(struct release_judge *judge, const struct change *change);
 
-/* Call it several times a second. */
+/* Checks that no pod is overloaded. Call it several times a second. */
 void release_judge_turn(struct release_judge *judge);
 
-/* Nothing has been wrong for longer than a release takes. */
+/* Checks that the release has ended. Call it when the release has had enough time after the faults. */
 void release_judge_end(struct release_judge *judge);
 
 #endif

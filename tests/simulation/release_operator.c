@@ -1,3 +1,5 @@
+/* About once a second, the operator reads the store directly, and sends at most one request. It ignores the reply. If a
+ * necessary request was lost, the store's state makes the operator send it again. */
 #include "tests/simulation/release_operator.h"
 
 #include <stdio.h>
@@ -42,7 +44,7 @@ static struct call_args args_with_steps(const struct release *release, enum call
                               .rolls_back = release->rolls_back};
 }
 
-/* Without the etag, a resume that arrives late could accept a finding. */
+/* A resume carries the rollout's etag. Otherwise a delayed resume could undo a later freeze. */
 static void control_rollout(struct release_operator *releaser, const rollout_message *rollout, int action)
 {
     struct call_args args = {.kind = CALL_CONTROL_ROLLOUT, .action = action};
@@ -112,9 +114,10 @@ static bool standby_has_type(const struct store_node *standby)
     return false;
 }
 
-/* Changes the image when that is due. The standby must first have the current version that the policy gives to the type,
- * because nobody puts back a policy that a fail-over has lost. A version that never starts gets no rollout, so a fix
- * always follows it. */
+/* Advances an automatic release: first the policy, then the new version, and perhaps a fix.
+ *
+ * The new version waits until the policy's effect has reached the standby, because trackers do not restore a policy
+ * after a fail-over. A version that cannot start gets no rollout, so a fix always follows it. */
 static void release_by_image(struct release_operator *releaser)
 {
     struct world *world = releaser->world;
@@ -166,12 +169,15 @@ void release_operator_turn(struct release_operator *releaser)
     if (releaser->call != NULL || now(releaser) < releaser->next_action_us) {
         return;
     }
+
     releaser->next_action_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
     (release->is_automatic ? release_by_image : release_by_start)(releaser);
     set_image(releaser);
+
     if (rollout == NULL || releaser->call != NULL) {
         return;
     }
+
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (releaser->gives_up && rollout_is_open(state) && release_is_flawed(release, rollout)) {
         control_rollout(releaser, rollout, ACTION(ROLL_BACK));

@@ -5,7 +5,7 @@
 
 enum { TRIES_MAX = 5, QUIET_PAUSE_US = 1000000 };
 
-/* On a busy service, each call stands for so many. */
+/* On a busy service, a silo counts each simulated call as this many calls. */
 enum { BUSY_CALLS = 300 };
 
 /* The rank grows by this odd number with each call. It is close to 0.618 of all slots, so even a small share gets its
@@ -19,9 +19,9 @@ static int64_t now(const struct retrying_callers *callers)
 
 /* ---- picks ---- */
 
-/* Sets of builds have a bit for each number. */
+/* The builds that may serve a slot. Both members are bit masks of build numbers. */
 struct pick_builds {
-    uint32_t holders; /* the build that has the slot */
+    uint32_t holders; /* The build that has the slot. */
     uint32_t spares;
 };
 
@@ -41,7 +41,8 @@ static struct pick_builds find_builds(const service_message *service, uint32_t r
     return builds;
 }
 
-/* The first silo of the slot's route that is not silent, or else its first silo. NULL: the builds have no silo. */
+/* Returns the first silo on the slot's route that the caller does not avoid. If the caller avoids all, returns the
+ * first one. Returns NULL if the builds have no silo. */
 static const struct roster_silo *pick_among(const struct retrying_caller *caller, const struct roster *roster,
                                             uint32_t builds, uint32_t rank)
 {
@@ -65,7 +66,8 @@ static const struct roster_silo *pick_among(const struct retrying_caller *caller
     return silos[rank % count];
 }
 
-/* NULL: there is no silo. */
+/* Picks a silo of the build that has the slot, or of a proven build if the caller avoids those silos. Returns NULL if
+ * the slot's build has no silo. */
 static const struct roster_silo *pick_silo(const struct retrying_caller *caller, const struct team *team, uint32_t rank)
 {
     const struct roster *roster = service_judge_roster(&team->world->services, team);
@@ -84,7 +86,7 @@ static const struct roster_silo *pick_silo(const struct retrying_caller *caller,
 
 /* ---- calls ---- */
 
-/* NULL: the silo's build is unreachable, or its process has ended or is stopped. */
+/* Returns the silo's pod. Returns NULL if the build is unreachable, or if the process has ended or is suspended. */
 static struct pod *find_answering_pod(struct team *team, const struct roster_silo *silo)
 {
     if (team->is_unreachable[silo->build]) {

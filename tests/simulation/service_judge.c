@@ -1,10 +1,14 @@
-/* Checks the three promises about builds:
+/* Checks three rules about builds:
  *
- * 1. Each build that is not proven goes through the steps.
+ * 1. Each build that is not proven goes through the steps of a rollout.
  * 2. Actors go to the most trusted builds that can carry them, and no silo gets more than twice its even share.
  * 3. Only evidence or an operator rejects a build.
  *
- * Standings are checked in each change. Shares are checked in turns, because they may follow a silo with a later change. */
+ * The judge checks each build's standing (proven, untried or rejected) in every change. It checks the shares
+ * periodically, because trackers may adapt them some time after a silo has come or gone.
+ *
+ * After the store has lost a service, the service is "settling": trackers rebuild the standings from the claims that
+ * the silos bring when they register again. */
 #include "tests/simulation/service_judge.h"
 
 #include <string.h>
@@ -43,12 +47,13 @@ static uint32_t allowed_share(const rollout_message *rollout)
     return rollout->steps[rollout->step + grows]->basis_points;
 }
 
-/* Whether the build with the most actors is good, the target aside. */
+/* Returns whether the build with the most actors, other than the target, is good. */
 static bool is_served_well(const struct team *team, unsigned target)
 {
     const service_message *service = team_service(team);
     uint32_t most = 0;
     bool is_good = false;
+
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const unsigned build = build_number_of(service->builds[i]->build_id);
         if (build != target && service->builds[i]->slots > most) {
@@ -59,7 +64,7 @@ static bool is_served_well(const struct team *team, unsigned target)
     return is_good;
 }
 
-/* Rule: a rollout does not start by itself for a rejected build, and then begins with its first step. */
+/* Rules: a rollout begins with its first step. No rollout starts automatically for a rejected build. */
 static void check_start(struct service_judge *judge, const struct team *team, const rollout_message *rollout,
                         unsigned build)
 {
@@ -72,7 +77,8 @@ static void check_start(struct service_judge *judge, const struct team *team, co
     }
 }
 
-/* Rule: a tracker stops a build only if it is bad, or for crashes if its pods were harmed. An undo is no stop. */
+/* Rule: a tracker stops a build only if it is bad, or for crashes if faults hit its pods. Undone deployments are not
+ * checked here. */
 static void check_stop(struct service_judge *judge, const struct team *team, const struct change *change,
                        const rollout_message *rollout, unsigned build)
 {
@@ -93,7 +99,7 @@ static void check_stop(struct service_judge *judge, const struct team *team, con
     }
 }
 
-/* Whether the rollout has enough calls of another build, and these fail far less than those of a bad one. */
+/* Returns whether the rollout has recorded enough successful calls of other builds to recognize a bad target. */
 static bool has_good_calls(const rollout_message *rollout)
 {
     struct comparison_past past = rollout_read_past(rollout->actor_types[0], rollout->step + 1).past;
@@ -101,7 +107,7 @@ static bool has_good_calls(const rollout_message *rollout)
     return past.baseline.ok >= COMPARISON_CALLS_MIN && past.baseline.ok > 3 * past.baseline.failed;
 }
 
-/* Whether no comparison could show that the target is bad. */
+/* Returns whether trackers lack calls of a good build with which they could compare the target. */
 static bool lacks_good_comparison(const struct team *team, const rollout_message *rollout, bool follows_good)
 {
     const unsigned current = build_number_of(rollout->from_build->build_id);
@@ -109,7 +115,8 @@ static bool lacks_good_comparison(const struct team *team, const rollout_message
            (deployment_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
 }
 
-/* Rule: no bad build completes, unless an operator lets it skip. upgrade_judge.c checks that a rollout takes all its steps. */
+/* Rule: no bad build completes, unless an operator lets it skip. upgrade_judge.c checks that a rollout takes all its
+ * steps. */
 static void check_completion(struct service_judge *judge, const struct team *team, const rollout_message *rollout,
                              unsigned build)
 {
@@ -117,9 +124,11 @@ static void check_completion(struct service_judge *judge, const struct team *tea
     judge->completed++;
     known->was_proven[build] = true;
     reach_judge_completion(&judge->world->reach, team, rollout);
+
     if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten || team->asked_to_skip[build]) {
         return;
     }
+
     if (lacks_good_comparison(team, rollout, known->follows_good[build])) {
         judge->uncompared++;
     } else {
@@ -136,15 +145,18 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
         BROKEN(judge, "silos of services get a rollout of actor types");
         return;
     }
+
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(rollout->service))];
     const unsigned build = build_number_of(rollout->target_build->build_id);
     const rollout_message *before = stored == NULL ? NULL : image_message(stored);
     const bool has_changed = !change_restores(change) &&
                              (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
     uint32_t *allowed = &case_of(judge, team)->allowed[build];
+
     if (rollout->skipped && !team->asked_to_skip[build]) {
         BROKEN(judge, "build %c of %s skips its steps, and nobody asked for that", 'a' + build, team->service);
     }
+
     if (has_changed && stored == NULL) {
         check_start(judge, team, rollout, build);
     } else if (has_changed && state == ROLLOUT_STATE_COMPLETED) {
@@ -156,7 +168,7 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
     *allowed = allowed_share(rollout) > *allowed ? allowed_share(rollout) : *allowed;
 }
 
-/* Whether some tracker has not seen the service's record since it started. */
+/* Returns whether some tracker has not seen the service's record since it started. */
 static bool has_uninformed_tracker(struct service_judge *judge, const struct team *team)
 {
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
@@ -167,8 +179,11 @@ static bool has_uninformed_tracker(struct service_judge *judge, const struct tea
     return false;
 }
 
-/* Rules: a build is proven only if it was the first one or has completed, and rejected only if it was stopped. Neither holds after the
- * store has lost the service and a tracker that did not know it has begun it anew. */
+/* Rules: a build is proven only if it was the first one, or if its rollout has completed. A build is rejected only if a
+ * tracker or an operator has stopped it.
+ *
+ * The first rule does not apply if the store lost the service, and a tracker that did not know the service created it
+ * again. */
 static void check_standings(struct service_judge *judge, const struct change *change, const service_message *service)
 {
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
@@ -177,7 +192,8 @@ static void check_standings(struct service_judge *judge, const struct change *ch
     if (is_missing && !change_restores(change)) {
         known->is_from_uninformed_tracker = has_uninformed_tracker(judge, team);
     }
-    /* Beginning anew takes a lease time, and the second build may be deployed meanwhile. */
+
+    /* Creating the service again takes a lease time, and the team may deploy its second build meanwhile. */
     const bool begins = is_missing ? !change_restores(change) : service->settling;
     known->was_forgotten |= begins && known->is_from_uninformed_tracker && team->builds > 1;
     for (size_t i = 0; i < service->n_builds; i++) {
@@ -186,6 +202,7 @@ static void check_standings(struct service_judge *judge, const struct change *ch
         const enum proto_standing standing = (enum proto_standing)record->standing;
         world_trace(judge->world, "  %s: build %c, standing %d, %u silos of %u, %u slots", service->name, 'a' + build,
                     (int)standing, record->silos, service->size, record->slots);
+
         judge->rejected += standing == STANDING_REJECTED && team_standing(team_service(team), build) != standing;
         if (standing == STANDING_PROVEN && build != 0 && !known->was_proven[build] && !known->was_forgotten) {
             BROKEN(judge, "build %c of %s is proven without the steps", 'a' + build, service->name);
@@ -197,7 +214,7 @@ static void check_standings(struct service_judge *judge, const struct change *ch
 
 /* ---- claims ---- */
 
-/* Rule: a silo of a rejected build is told so. The judge leaves out answers about earlier records. */
+/* Rule: a silo of a rejected build learns of the rejection. The judge skips answers from an older position. */
 void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply)
 {
     const service_message *service = team_service(&judge->world->teams[index_of(judge, qvt_slice_text(silo->service))]);
@@ -205,14 +222,17 @@ void service_judge_claim_given(struct service_judge *judge, const struct silo *s
         !position_equal(&reply->position, &judge->world->store.primary.head)) {
         return;
     }
+
     Quark__Version__V1__BuildClaim *claim =
         quark__version__v1__build_claim__unpack(NULL, reply->claim.len, reply->claim.bytes);
     bool is_told = false;
     QVT_ASSERT(claim != NULL);
+
     for (size_t i = 0; i < claim->n_builds; i++) {
         is_told |= claim->builds[i]->key == team_find_build(service, silo->minor)->key &&
                    (int)claim->builds[i]->standing >= CLAIMED_REJECTED;
     }
+
     quark__version__v1__build_claim__free_unpacked(claim, NULL);
     if (!is_told) {
         BROKEN(judge, "silo %s is not told that its build is rejected", silo->id);
@@ -237,8 +257,8 @@ static int64_t find_claimed_rejection_us(const struct store_node *node, uint64_t
     return newest_us;
 }
 
-/* Rules: while a service settles, a rejected build gets no slots. Afterwards, each rejection that a returning silo knew holds, unless a
- * later record had the build without it. */
+/* Rules: while a service settles, a rejected build gets no slots. Afterwards, each rejection in a silo's claim is in
+ * force, unless a newer record showed the build as not rejected. */
 static void check_claims(struct service_judge *judge, const struct change *change, const service_message *service)
 {
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
@@ -251,6 +271,7 @@ static void check_claims(struct service_judge *judge, const struct change *chang
         int64_t *accepted_us = &case_of(judge, team)->accepted_us[build];
         const bool must_stay =
             has_settled && find_claimed_rejection_us(&judge->world->store.primary, record->key) > *accepted_us;
+
         judge->claimed += must_stay;
         if (must_stay && !is_rejected) {
             BROKEN(judge, "build %c of %s loses a rejection that a silo has brought back", 'a' + build, service->name);
@@ -272,6 +293,7 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
             check_rollout(judge, change, change->puts[i]);
         }
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
             check_standings(judge, change, image_message(change->puts[i]));
@@ -282,15 +304,16 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
 
 /* ---- shares ---- */
 
-/* In the order in which builds get the actors that are beyond the share of the step. */
+/* Levels of trust, highest first. Actors outside the rollout's share go to the highest level that has room. ABSOLUTE
+ * marks a rejected build that gets actors only if no other build has a silo. */
 enum trust { PROVEN, STANDBY, UNTRIED, TARGET, REJECTED, ABSOLUTE, TRUSTS };
 
-/* The builds that are trusted alike. */
+/* Totals for all builds with the same level of trust. */
 struct service_tally {
     uint32_t silos;
     uint32_t slots;
-    uint32_t carried; /* the slots that one of them has carried with as many silos */
-    uint32_t allowed; /* the slots that the step gives them */
+    uint32_t carried; /* All slots if one of these builds has its full number of silos, and otherwise 0. */
+    uint32_t allowed; /* The number of slots that the rollout's step allows these builds. */
 };
 
 static void add_member(struct roster *roster, qvt_slice id, uint64_t incarnation, unsigned build)
@@ -310,6 +333,7 @@ const struct roster *service_judge_roster(struct service_judge *judge, const str
     if (position_equal(&roster->position, &node->head)) {
         return roster;
     }
+
     *roster = (struct roster){.position = node->head};
     for (size_t i = 0; i < node->record_count; i++) {
         const unsigned build = team_build_of(team, node->records[i]);
@@ -334,6 +358,7 @@ static enum trust trust_of(const service_message *service, const build_message *
     if (rollout != NULL && rollout->target_build->key == build->key) {
         return (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN ? REJECTED : TARGET;
     }
+
     const enum proto_standing standing = (enum proto_standing)build->standing;
     if (service->settling ? standing == STANDING_PROVEN && build != service->builds[0] && build->left_at != NULL
                           : build->_standby_silos_case != 0 && running <= build->standby_silos) {
@@ -350,7 +375,7 @@ static uint32_t capacity_of(uint32_t size, uint32_t silos)
     return WORLD_MAX_LOAD * silos * ROLLOUT_SLOTS / (size > 0 ? size : 1);
 }
 
-/* Returns the rule that the order of trust breaks, or NULL. */
+/* Checks that more trusted builds get actors first. Returns a description of the violation, or NULL. */
 static const char *check_order(struct service_judge *judge, uint32_t size, const struct service_tally *tallies)
 {
     bool has_room = false;
@@ -368,8 +393,10 @@ static const char *check_order(struct service_judge *judge, uint32_t size, const
     return NULL;
 }
 
-/* Returns the rule that the shares break, or NULL. The limit of load does not hold if all builds together cannot carry the actors. A
- * build that was rolled back by hand does not count for that. */
+/* Checks how the slots are divided among the builds. Returns a description of the violation, or NULL.
+ *
+ * The load limit applies only if all builds together can carry the actors. Builds with the trust ABSOLUTE do not count
+ * toward that capacity. */
 static const char *check_shares(struct service_judge *judge, const struct team *team)
 {
     const service_message *service = team_service(team);
@@ -380,9 +407,11 @@ static const char *check_shares(struct service_judge *judge, const struct team *
     uint32_t slots = 0;
     uint32_t size = service == NULL ? 0 : service->size;
     bool is_overloaded = false;
+
     if (all == 0) {
         return NULL;
     }
+
     for (unsigned number = 0; number < team->builds; number++) {
         const build_message *build = team_find_build(service, number);
         const enum trust trust = build == NULL ? UNTRIED : trust_of(service, build, rollout, roster->running[number]);
@@ -390,6 +419,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
                             (build != NULL && trust != STANDBY && (build->slots > 0 || build->key == service->target));
         size = counts && silos[number] > size ? silos[number] : size;
     }
+
     for (unsigned number = 0; number < team->builds; number++) {
         const build_message *build = team_find_build(service, number);
         if (build == NULL && silos[number] > 0) {
@@ -398,20 +428,24 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         if (build == NULL) {
             continue;
         }
+
         struct service_tally *tally = &tallies[trust_of(service, build, rollout, roster->running[number])];
         if (rollout != NULL && rollout->target_build->key == build->key) {
             const uint32_t before = case_of(judge, team)->allowed[number], now = allowed_share(rollout);
             tally->allowed = rollout_share(before > now ? before : now);
         }
+
         tally->silos += silos[number];
         tally->slots += build->slots;
         slots += build->slots;
+
         const uint32_t own_size = build == service->builds[0] && build->size == 0 ? service->size : build->size;
         const uint32_t carried = own_size > 0 && silos[number] >= own_size ? ROLLOUT_SLOTS : 0;
         tally->carried = carried > tally->carried ? carried : tally->carried;
         is_overloaded |=
             build->slots > carried + ROUNDING_SLOTS && build->slots > capacity_of(size, silos[number]) + ROUNDING_SLOTS;
     }
+
     if (is_overloaded && capacity_of(size, all - tallies[ABSOLUTE].silos) >= ROLLOUT_SLOTS) {
         return "a silo has more than twice its even share";
     }
@@ -423,12 +457,14 @@ void service_judge_turn(struct service_judge *judge, const struct team *team)
     const struct world *world = judge->world;
     struct service_case *known = case_of(judge, team);
     const char *broken = check_shares(judge, team);
+
     for (unsigned i = 0; i < world->tracker_count; i++) {
         const struct tracker *tracker = &world->trackers[i];
         if (tracker->up && position_equal(&tracker->head, &world->store.primary.head) && team_service(team) != NULL) {
             known->processes[i] = tracker->process;
         }
     }
+
     known->shares_valid_us = broken == NULL ? world->timeline.now_us : known->shares_valid_us;
     if (decision_judge_shares_are_due(&world->decisions, known->shares_valid_us)) {
         BROKEN(judge, "%s: %s", team->service, broken);
@@ -437,7 +473,7 @@ void service_judge_turn(struct service_judge *judge, const struct team *team)
 
 /* ---- where actors go ---- */
 
-/* The build to which the service gives the slot; TEAM_BUILDS: none. */
+/* Returns the build that has the slot, or TEAM_BUILDS if no build has it. */
 static unsigned holder_of(const service_message *service, uint32_t slot)
 {
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
@@ -448,7 +484,7 @@ static unsigned holder_of(const service_message *service, uint32_t slot)
     return TEAM_BUILDS;
 }
 
-/* The build of this CompatibleSilo. TEAM_BUILDS: the roster lacks the silo. */
+/* Returns the build of an encoded CompatibleSilo, or TEAM_BUILDS if the roster lacks that silo. */
 static unsigned build_of_found(const struct roster *roster, qvt_slice found)
 {
     struct wire_field id = {.number = 0};
@@ -461,7 +497,7 @@ static unsigned build_of_found(const struct roster *roster, qvt_slice found)
     return TEAM_BUILDS;
 }
 
-/* Rule: of each service, a find gives just the eligible silos of the build that has the actor's slot. */
+/* Rule: for each service, a find returns exactly the eligible silos of the build that has the actor's slot. */
 static void check_answer(struct service_judge *judge, const struct team *team, const struct call_args *args,
                          qvt_slice answer)
 {
@@ -471,9 +507,11 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
     const uint32_t *silos = roster->silos;
     uint32_t right = 0, wrong = 0;
     struct wire_field field;
+
     if (holder == TEAM_BUILDS || silos[holder] == 0) {
         return;
     }
+
     while (wire_next(&answer, &field)) {
         const unsigned build = field.number == FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS
                                    ? build_of_found(roster, field.bytes)
@@ -481,6 +519,7 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
         right += build == holder;
         wrong += build != holder && build != TEAM_BUILDS;
     }
+
     judge->found++;
     if (right != silos[holder] || wrong > 0) {
         BROKEN(judge, "actor %s belongs to build %c of %s, and gets %u of its %u silos and %u others", args->actor_id,
@@ -488,7 +527,7 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
     }
 }
 
-/* The judge has only the store's newest records, so it leaves out answers about earlier ones. */
+/* The judge knows only the store's current records, so it skips answers from an older position. */
 void service_judge_found(struct service_judge *judge, const struct call_args *args, const struct reply *reply)
 {
     if (!position_equal(&reply->position, &judge->world->store.primary.head)) {

@@ -1,5 +1,5 @@
-/* The three promises about the builds of services (tests/simulation/README.md). The judge goes by the store's records, and by what the
- * story knows: which builds are bad, and which pods were harmed. */
+/* Checks how trackers prove, reject and route to the builds of services, in a story of --services. The judge reads the
+ * store's records. Unlike the trackers, it also knows which builds are bad, and which pods were hit by faults. */
 #ifndef QVT_TESTS_SIMULATION_SERVICE_JUDGE_H
 #define QVT_TESTS_SIMULATION_SERVICE_JUDGE_H
 
@@ -10,11 +10,11 @@
 
 #define TEAMS 2u
 
-/* The eligible silos of one service, as the store had them at one position. */
+/* The silos of one service that may get calls (the eligible silos), at one position of the store. */
 struct roster {
     struct position position;
-    uint32_t silos[TEAM_BUILDS];   /* how many each build has */
-    uint32_t running[TEAM_BUILDS]; /* also those that are not eligible */
+    uint32_t silos[TEAM_BUILDS];   /* The number of eligible silos of each build. */
+    uint32_t running[TEAM_BUILDS]; /* The number of living silos of each build, eligible or not. */
     uint32_t count;
     struct roster_silo {
         char id[16];
@@ -24,54 +24,61 @@ struct roster {
     } members[STORE_MODEL_RECORDS];
 };
 
-/* What the judge remembers of one service. */
+/* The judge's state for one service. */
 struct service_case {
     bool was_proven[TEAM_BUILDS];
-    bool may_be_rejected[TEAM_BUILDS]; /* there was a finding, or an operator rolled it back */
-    bool was_harmed[TEAM_BUILDS];      /* one of its pods may have ended without leaving in order */
-    bool follows_good[TEAM_BUILDS];    /* a good build served when its last rollout started */
-    uint32_t allowed[TEAM_BUILDS];     /* the highest share that the steps of its last rollout have allowed */
-    uint64_t
-        processes[DECISION_JUDGE_TRACKERS]; /* the last process of each tracker that has seen the service's record */
-    bool is_from_uninformed_tracker;        /* a tracker that did not know the service may have made its record */
-    bool was_forgotten;                     /* a tracker that did not know the service began it anew */
-    int64_t shares_valid_us;                /* when the shares last kept the rules */
-    int64_t accepted_us[TEAM_BUILDS];       /* when a settled record last had the build without a rejection */
+    bool may_be_rejected[TEAM_BUILDS]; /* A tracker had a reason to stop the build, or an operator rolled it back. */
+    bool was_harmed[TEAM_BUILDS];      /* A pod of the build may have ended without unregistering. */
+    bool follows_good[TEAM_BUILDS];    /* A good build had most actors when this build's last rollout started. */
+    uint32_t allowed[TEAM_BUILDS];     /* The highest share that the steps of the build's last rollout have allowed. */
+
+    /* The last process of each tracker that has seen the service's record. */
+    uint64_t processes[DECISION_JUDGE_TRACKERS];
+
+    bool is_from_uninformed_tracker; /* A tracker that did not know the service may have made its record. */
+    bool was_forgotten;      /* The store lost the service, and a tracker that did not know it created it again. */
+    int64_t shares_valid_us; /* When check_shares last found no violation. */
+
+    /* When the store last showed the build as not rejected, while the service was not settling. */
+    int64_t accepted_us[TEAM_BUILDS];
+
     struct roster roster;
 };
 
 struct service_judge {
     struct world *world;
     struct service_case cases[TEAMS];
-    /* What the run came to. */
+
+    /* Statistics for the summary that main.c prints. */
     uint64_t started;
     uint64_t completed;
-    uint64_t uncompared; /* bad builds that completed, because there were no good calls to compare with */
+    uint64_t uncompared; /* Bad builds that completed, because there were no good calls to compare with. */
     uint64_t rejected;
-    uint64_t overflows; /* turns in which an unproven build had more than the share of a step */
+    uint64_t overflows; /* How often the judge saw an unproven build with more than its step's share. */
     uint64_t found;
-    uint64_t claimed; /* rejections that a service had from claims when it had settled */
+    uint64_t claimed; /* How many lost rejections trackers have restored from the claims of silos. */
 };
 
-/* The team's eligible silos now. They are borrowed until the store changes. */
+/* Returns the team's eligible silos. The result is valid until the store changes. */
 const struct roster *service_judge_roster(struct service_judge *judge, const struct team *team);
 
-/* A fault is about to hit the pod, or the deployment deletes it while there are faults. */
+/* Notes that the pod may look crashed to the trackers. Call it before a fault hits the pod, and before the pod is
+ * deleted during faults. */
 void service_judge_pod_harmed(struct service_judge *judge, const struct pod *pod);
 
-/* The primary is about to make this change. */
+/* Checks a change against the rules. Call it before the store's primary applies the change. */
 void service_judge_append(struct service_judge *judge, const struct change *change);
 
-/* A tracker has given the silo a claim. */
+/* Checks the claim in a tracker's reply: if the silo's build is rejected, the claim must say so. */
 void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply);
 
-/* A tracker has answered where an actor of the shared type is. */
+/* Checks that a successful find returns the silos of the right build, for both services. */
 void service_judge_found(struct service_judge *judge, const struct call_args *args, const struct reply *reply);
 
-/* Call it several times a second. */
+/* Checks how the service's slots are divided among its builds. Call it several times a second. */
 void service_judge_turn(struct service_judge *judge, const struct team *team);
 
-/* Nothing has been wrong for longer than a release takes. */
+/* Checks that the team's last release has ended. Call it when the release has had enough time after the faults. */
 void service_judge_end(struct service_judge *judge, const struct team *team);
 
 #endif

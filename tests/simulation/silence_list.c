@@ -16,7 +16,7 @@ static bool is_avoided(const struct silence_list *list, const struct noted_silen
 
 /* ---- noting ---- */
 
-/* The entry of this silo, or else the oldest entry. */
+/* Returns the entry of this silo. If there is none, returns the oldest entry for reuse. */
 static struct noted_silence *entry_for(struct silence_list *list, uint64_t incarnation)
 {
     struct noted_silence *oldest = list->entries;
@@ -53,7 +53,8 @@ bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
 
 /* ---- reporting ---- */
 
-/* A report is lost if its watch has ended. A stopped tracker reads it when it wakes. */
+/* Delivers the report to the tracker. If the stream has closed, the report is lost. If the tracker is suspended, the
+ * report waits. */
 static void run_arrival(struct event *event)
 {
     struct silence_list *list = (struct silence_list *)(void *)((char *)event - offsetof(struct silence_list, arrival));

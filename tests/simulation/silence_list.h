@@ -1,4 +1,5 @@
-/* The silos that have not answered one caller. The caller avoids them, and reports them on its watch, as libqvt does. */
+/* The silos that have not answered one caller. As in libqvt, the caller avoids such a silo for a while, and reports it
+ * to a tracker on its watch stream. */
 #ifndef QVT_TESTS_SIMULATION_SILENCE_LIST_H
 #define QVT_TESTS_SIMULATION_SILENCE_LIST_H
 
@@ -14,7 +15,7 @@ struct noted_silence {
 
 /* A report on its way to a tracker. */
 struct silence_report {
-    uint64_t watch; /* follower.watches when it was sent */
+    uint64_t watch; /* The number of the stream on which the report was sent. */
     uint64_t silent[SILENCES_MAX], still_silent[SILENCES_MAX];
     size_t silent_count, still_silent_count;
 };
@@ -22,18 +23,18 @@ struct silence_report {
 struct silence_list {
     struct watch_client *watch;
     struct noted_silence entries[SILENCES_MAX];
-    int64_t reports_us; /* when the next report is due */
+    int64_t reports_us; /* When the next report is due. */
     struct silence_report report;
     struct event arrival;
 };
 
-/* The reports travel on the follower's watch. */
+/* Initializes an empty list, whose reports use the stream of `watch`. `watch` must outlive the list. */
 void silence_list_init(struct silence_list *list, struct watch_client *watch);
 
-/* The silo has not answered. */
+/* Notes that the silo has not answered, and schedules a report. If the list is full, replaces its oldest entry. */
 void silence_list_note(struct silence_list *list, uint64_t incarnation);
 
-/* Whether the caller avoids the silo now. */
+/* Returns whether the caller avoids the silo now. */
 bool silence_list_has(const struct silence_list *list, uint64_t incarnation);
 
 /* Sends a report if one is due. Call it several times a second. */

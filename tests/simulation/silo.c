@@ -1,3 +1,8 @@
+/* A process registers, and then sends three heartbeats in each lease time. Their answers tell it about a drain. It has
+ * at most one write and one heartbeat in flight.
+ *
+ * If a tracker does not answer, the silo tries the next one. If the tracker no longer knows the silo, the silo
+ * registers again. If a newer process has superseded this one, this process ends. */
 #include "tests/simulation/silo.h"
 
 #include <stdio.h>
@@ -63,6 +68,7 @@ static void begin_write(struct silo *silo, enum call_kind kind)
     } else {
         silo->args.incarnation = silo->incarnation;
     }
+
     silo->args.port = 1000 + (uint32_t)(silo->world->requests % 60000);
     world_request_id(silo->world, silo->args.request_id);
     silo->writing = true;
@@ -80,10 +86,12 @@ static void end_process(struct silo *silo, int64_t down_us)
     world_trace(silo->world, "silo %s ends", silo->id);
     silo->state = SILO_DOWN;
     silo->writing = false;
+
     call_cancel(silo->call);
     call_cancel(silo->heartbeat);
     silo->call = silo->heartbeat = NULL;
     timeline_remove(&silo->world->timeline, &silo->next_heartbeat);
+
     if (silo->is_in_pod) {
         timeline_remove(&silo->world->timeline, &silo->retry);
     } else {
@@ -104,7 +112,7 @@ static void on_registered(struct silo *silo, const struct reply *reply)
     }
 }
 
-/* What a replica cannot say now is asked of another; a write in doubt is repeated with its request_id. */
+/* If the outcome of a write is unknown, the silo retries it at the next tracker with the same request id. */
 static void on_write(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct silo *silo = data;
@@ -117,6 +125,7 @@ static void on_write(void *data, const struct call_args *args, const struct repl
             return;
         }
     }
+
     silo->writing = false;
     if (args->kind == CALL_REGISTER) {
         on_registered(silo, reply);
@@ -160,8 +169,11 @@ static bool is_drained_by_release(const struct silo *silo)
         .is_by_release;
 }
 
-/* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer.
- * After a release's drain, it runs until that release stops it, and reports that it is empty even after a timeout. */
+/* Reacts to the drain phase in a heartbeat's answer. Once callers no longer reach the silo, it becomes empty within 6
+ * s. It unregisters when the drain is complete or has timed out.
+ *
+ * If a release began the drain, the silo instead runs until the release stops it, and becomes empty even after a
+ * timeout. */
 static void follow_drain(struct silo *silo, int phase)
 {
     const bool is_late = phase == DRAIN_PHASE_TIMED_OUT && is_drained_by_release(silo);
@@ -184,6 +196,7 @@ static void on_heartbeat(void *data, const struct call_args *args, const struct 
     if (silo->state != SILO_SERVING || args->incarnation != silo->incarnation) {
         return;
     }
+
     if (reply->status == QVT_OK) {
         silo->is_report_open = false;
         keep_claim(silo, reply);
@@ -208,6 +221,7 @@ static void add_report(struct silo *silo, struct call_args *args)
         silo->reported = silo->counted;
         silo->counted = (struct actor_calls){.ok = 0};
     }
+
     args->types = silo->types;
     args->minor = silo->minor;
     args->service = silo->service;
@@ -222,6 +236,7 @@ static void run_heartbeat(struct event *event)
         timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
         return;
     }
+
     schedule_heartbeat(silo);
     if (silo->state == SILO_SERVING && silo->heartbeat == NULL) {
         struct call_args args = {
@@ -235,7 +250,7 @@ static void run_heartbeat(struct event *event)
     }
 }
 
-/* ---- life ---- */
+/* ---- starting and ending processes ---- */
 
 static void init_down(struct silo *silo, struct world *world, unsigned index)
 {
@@ -267,16 +282,19 @@ void silo_start(struct silo *silo)
     silo->incarnation = 0;
     silo->store_id[0] = '\0';
     silo->claim.len = 0;
+
     if (!silo->is_in_pod) {
         silo->types = dice_roll(dice, 4);
         silo->minor = dice_per_mille(dice, 600) || silo->world->newest_minor == 0 ? silo->world->newest_minor
                                                                                   : silo->world->newest_minor - 1;
     }
+
     silo->started_us = now(silo);
     silo->counted = (struct actor_calls){.ok = 0};
     silo->report = 0;
     silo->is_report_open = false;
     silo->empty_us = INT64_MAX;
+
     silo->endpoint = dice_roll(dice, silo->world->tracker_count);
     silo->stopped_until_us = 0;
     silo->state = SILO_REGISTERING;
@@ -314,6 +332,7 @@ void silo_send_random_write(struct silo *silo)
     if (silo->state != SILO_SERVING || silo->writing || silo->stopped_until_us > now(silo)) {
         return;
     }
+
     switch (dice_roll(dice, 12)) {
     case 0: silo_leave(silo); break;
     case 1:

@@ -1,5 +1,5 @@
-/* A process with a silo's id, as libqvt behaves: it registers, beats, changes its versions, leaves, is stopped or killed,
- * and moves to another replica when one does not answer; then a successor takes its id. */
+/* A model of a silo (a server that hosts actors) that uses libqvt. The silo registers, sends heartbeats, changes its
+ * versions and unregisters. When its process ends, a new process starts under the same silo id. */
 #ifndef QVT_TESTS_SIMULATION_SILO_H
 #define QVT_TESTS_SIMULATION_SILO_H
 
@@ -12,50 +12,53 @@ struct silo {
     char id[16];
     enum silo_state state;
     uint8_t instance[16];
-    uint64_t incarnation; /* as the tracker last gave it; 0: none */
+    uint64_t incarnation; /* The number that the tracker gave this process, or 0 before it registers. */
     char store_id[STORE_ID_LEN + 1u];
     struct encoded_claim claim;
     uint32_t ttl_ms;
     unsigned types;
-    unsigned minor;   /* it offers 1.MINOR.0 */
-    int64_t empty_us; /* it has no actors left then; INT64_MAX: it does not empty itself */
-    unsigned endpoint;
+    unsigned minor;    /* The silo offers the version 1.MINOR.0. */
+    int64_t empty_us;  /* When the draining silo will have no actors left, or INT64_MAX. */
+    unsigned endpoint; /* The index of the tracker that the silo calls. */
     int64_t stopped_until_us;
-    struct call_args args; /* of the write at hand, kept for its repetition */
-    bool writing;          /* a write is under way */
+    struct call_args args; /* The arguments of the current write, which are kept for retries. */
+    bool writing;          /* A write is in flight or waits for a retry. */
     int64_t gives_up_us;
-    struct call *call; /* the write's, unless it waits for its repetition */
+    struct call *call; /* The write that is in flight, or NULL. */
     struct call *heartbeat;
-    struct event retry; /* the write is repeated, or the next process starts */
+    struct event retry; /* Retries the write, or starts the next process. */
     struct event next_heartbeat;
-    /* In a pod. */
-    bool is_in_pod;      /* it keeps its version, and the pod starts its processes */
-    const char *service; /* as in struct ask */
+
+    /* The remaining members matter only for a silo in a pod. */
+    bool is_in_pod;      /* The silo keeps its version, and the deployment restarts it. */
+    const char *service; /* The name of the silo's service, or NULL. */
     int64_t started_us;
-    struct actor_calls counted;  /* calls that are in no report yet */
-    struct actor_calls reported; /* those of the last report */
-    uint64_t report;             /* its number */
-    bool is_report_open;         /* no tracker has answered it */
+    struct actor_calls counted;  /* The calls that the silo has served since its last report. */
+    struct actor_calls reported; /* The calls in the last report. */
+    uint64_t report;             /* The sequence number of the last report. */
+    bool is_report_open;         /* No tracker has acknowledged the last report yet. */
 };
 
+/* Initializes a silo whose first process starts by itself after 1 to 9 s. */
 void silo_init(struct silo *silo, struct world *world, unsigned index);
 
-/* It offers 1.MINOR.0 and reports the calls of the release's type. The caller sets `types`. Only silo_start starts a process. */
+/* Initializes the silo of a pod. The caller must then set silo->types, and start each process with silo_start. */
 void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, unsigned minor, uint32_t ttl_ms);
 
-/* A new process, at once; what ran before under the id is gone. */
+/* Starts a new process, which registers at once. The silo must be down. */
 void silo_start(struct silo *silo);
 
-/* The process is gone without a word; a successor comes after a while. */
+/* Ends the process without unregistering it. Unless the silo is in a pod, it restarts after down_us. */
 void silo_kill(struct silo *silo, int64_t down_us);
 
-/* The process unregisters and ends. Nothing if there is none. */
+/* Lets the process unregister and end. Does nothing if the silo is down or already leaving. */
 void silo_leave(struct silo *silo);
 
-/* SIGSTOP until then. */
+/* Suspends the process until until_us, as SIGSTOP does. */
 void silo_stop(struct silo *silo, int64_t until_us);
 
-/* It does something on its own account, if it is free to. */
+/* Sends a random update, registration or unregistration. Does nothing unless the silo is registered, runs, and has no
+ * write in progress. */
 void silo_send_random_write(struct silo *silo);
 
 #endif

@@ -1,3 +1,10 @@
+/* Most operations of the store interface become a struct request, which is an event on the timeline. The request
+ * travels to the store, the store executes it, and the answer travels back to the tracker's callback.
+ *
+ * The network may lose the request or the answer. The operation then fails after a random timeout. An append may be
+ * retried first. If it still gets no answer, the tracker learns that its outcome is uncertain.
+ *
+ * The link also delivers the changes of other trackers, and sends a tick to the store once a second. */
 #include "tests/simulation/store_link.h"
 
 #include <stdlib.h>
@@ -24,17 +31,17 @@ enum request_stage { STAGE_TO_STORE, STAGE_TO_TRACKER, STAGE_LOST };
 
 enum { TICK_US = 1000000, POLL_US = 500000, LEASE_REFRESH_US = 900000, TRIES_MAX = 6 };
 
-/* A round trip. */
+/* One request to the store, together with its answer. */
 struct request {
-    struct event event; /* first */
+    struct event event; /* Must be the first member, because run_request casts it. */
     struct list in_log;
     struct store_link *link;
-    struct link_log *log; /* NULL: LIST */
+    struct link_log *log; /* NULL for REQUEST_LIST. */
     enum request_kind kind;
     enum request_stage stage;
     unsigned tries;
-    bool unsent;             /* the connection was known to be gone */
-    int64_t store_offset_us; /* the server's clock less the timeline's, when it answered */
+    bool unsent;             /* The tracker knows that the request was never sent. */
+    int64_t store_offset_us; /* The offset of the store's clock when the store answered. */
     union {
         store_on_list on_list;
         store_on_load on_load;
@@ -61,17 +68,17 @@ struct request {
 };
 
 struct link_log {
-    struct store_log base; /* first */
+    struct store_log base; /* Must be the first member, because the operations cast it. */
     struct list in_link;
     struct store_link *link;
     struct list requests;
-    struct position delivered; /* up to where the replica was told */
+    struct position delivered; /* The position of the last change that the tracker has received. */
     bool loaded;
     bool appending;
     struct event notification;
     struct event tick;
     int64_t polled_us;
-    struct lease_views views; /* the product's */
+    struct lease_views views; /* The tracker's cache of leases. The product's Redis store uses the same code. */
 };
 
 static struct store_link *link_of(const struct store_log *log)
@@ -89,8 +96,9 @@ static int64_t now(const struct store_link *link)
     return link->world->timeline.now_us;
 }
 
-/* ---- the replica's clock: the store's wall clock, as its last answer said ---- */
+/* ---- the tracker's clocks ---- */
 
+/* A tracker uses the store's clock as its wall clock. */
 static int64_t wall_us(void *data)
 {
     const struct store_link *link = data;
@@ -103,7 +111,7 @@ static int64_t monotonic_us(void *data)
     return now(link) + link->monotonic_offset_us;
 }
 
-/* ---- what the server does ---- */
+/* ---- executing requests in the store ---- */
 
 static void *allocate(size_t count, size_t size)
 {
@@ -117,13 +125,16 @@ static void copy_store_contents(struct request *request)
     const struct store_node *node = &store_of(request->link)->primary;
     request->head = node->head;
     request->records = allocate(node->record_count, sizeof(struct image *));
+
     for (size_t i = 0; i < node->record_count; i++) {
         request->records[request->record_count++] = image_ref(node->records[i]);
     }
+
     request->closed = allocate(node->closed_count, sizeof(struct change *));
     for (size_t i = 0; i < node->closed_count; i++) {
         request->closed[request->closed_count++] = change_ref(node->closed[i]);
     }
+
     request->answer.missed_count = node->history.count;
     request->answer.missed = allocate(node->history.count, sizeof(struct change *));
     for (size_t i = 0; i < node->history.count; i++) {
@@ -137,6 +148,7 @@ static void execute_request(struct request *request)
     struct store_model *store = store_of(link);
     int64_t at_us = store_model_now_us(store, now(link));
     request->store_offset_us = store->clock_offset_us;
+
     switch (request->kind) {
     case REQUEST_LIST:
     case REQUEST_HEAD: request->head = store->primary.head; break;
@@ -173,19 +185,22 @@ static void execute_request(struct request *request)
     }
 }
 
-/* ---- what the replica is told ---- */
+/* ---- delivering answers to the tracker ---- */
 
 static void clear_answer(struct request *request)
 {
     for (size_t i = 0; i < request->record_count; i++) {
         image_unref(request->records[i]);
     }
+
     for (size_t i = 0; i < request->closed_count; i++) {
         change_unref(request->closed[i]);
     }
+
     for (size_t i = 0; i < request->answer.missed_count; i++) {
         change_unref(request->answer.missed[i]);
     }
+
     free(request->closed);
     request->closed = NULL;
     request->closed_count = 0;
@@ -212,6 +227,7 @@ static void deliver_load(struct request *request, bool answered)
         request->on_load(request->data, QVT_UNAVAILABLE, NULL, NULL);
         return;
     }
+
     struct store_snapshot snapshot = {
         .head = request->head,
         .records = request->records,
@@ -221,17 +237,20 @@ static void deliver_load(struct request *request, bool answered)
         .closed = request->closed,
         .closed_count = request->closed_count,
     };
+
     log->delivered = request->head;
     log->loaded = true;
     lease_views_deinit(&log->views);
+
     for (size_t i = 0; i < request->record_count; i++) {
         lease_views_apply_silo(&log->views, request->records[i], wall_us(log->link));
     }
+
     store_link_notify(request->link);
     request->on_load(request->data, QVT_OK, &snapshot, NULL);
 }
 
-/* Where the replica stands after the answer. */
+/* Updates the tracker's position, turn and cached leases from the answer to an append. */
 static void note_append(struct request *request)
 {
     struct link_log *log = request->log;
@@ -258,6 +277,7 @@ static void deliver_append(struct request *request, bool answered)
     bool sent = request->stage != STAGE_TO_STORE && !request->unsent;
     qvt_error error;
     request->log->appending = false;
+
     if (!answered && !sent) {
         (void)qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the store is out of reach");
         request->on_append(request->data, STORE_FAILED, NULL, 0, &error);
@@ -269,6 +289,7 @@ static void deliver_append(struct request *request, bool answered)
         request->on_append(request->data, request->answer.outcome, own ? NULL : request->answer.missed,
                            own ? 0 : request->answer.missed_count, NULL);
     }
+
     if (!link->dead) {
         store_link_notify(link);
     }
@@ -331,7 +352,7 @@ static void deliver_result(struct request *request, bool answered)
     }
 }
 
-/* It is off every list before the replica hears of it, which may close the log. */
+/* Unlinks the request before it calls the tracker, because the callback may close the log and free its requests. */
 static void finish_request(struct request *request, bool answered)
 {
     list_remove(&request->in_log);
@@ -342,7 +363,7 @@ static void finish_request(struct request *request, bool answered)
     free_request(request);
 }
 
-/* ---- on the way ---- */
+/* ---- the network ---- */
 
 static void send_again(struct request *request, int64_t delay_us)
 {
@@ -366,6 +387,7 @@ static void arrive_at_store(struct request *request)
         lose_request(request);
         return;
     }
+
     execute_request(request);
     request->stage = STAGE_TO_TRACKER;
     timeline_set(&world->timeline, &request->event, now(request->link) + world_delay_us(world, request->link->tracker));
@@ -374,7 +396,7 @@ static void arrive_at_store(struct request *request)
     }
 }
 
-/* The reply that was lost: an append is repeated with the same expected head, or left in doubt. */
+/* Handles the timeout of a request. An append may be sent again with the same expected head. Other requests fail. */
 static void retry_or_fail(struct request *request)
 {
     struct world *world = request->link->world;
@@ -407,7 +429,7 @@ static void run_request(struct event *event)
 
 static void drop_request(struct event *event)
 {
-    /* A request does not outlive its replica. */
+    /* This must never run, because each tracker ends its requests before the timeline is freed. */
     QVT_ASSERT(event == NULL);
 }
 
@@ -434,7 +456,7 @@ static void send_request(struct request *request)
     timeline_set(&link->world->timeline, &request->event, now(link) + world_delay_us(link->world, link->tracker));
 }
 
-/* ---- news and ticks ---- */
+/* ---- notifications and ticks ---- */
 
 static void schedule_notification(struct link_log *log)
 {
@@ -452,7 +474,8 @@ void store_link_notify(struct store_link *link)
     }
 }
 
-/* What does not follow from what was told makes the replica load again. */
+/* Reads the changes that the tracker has not received. If the history lacks the tracker's position, reads only the
+ * newest change. The tracker then notices the gap, and reloads the cluster. */
 static size_t read_new_changes(const struct link_log *log, struct change ***changes)
 {
     const struct store_node *node = &store_of(log->link)->primary;
@@ -476,6 +499,7 @@ static void deliver_new_changes(struct link_log *log)
         lease_views_apply_changes(&log->views, changes, count, wall_us(log->link));
         log->base.on_changes(log->base.on_changes_data, changes, count);
     }
+
     for (size_t i = 0; i < count; i++) {
         change_unref(changes[i]);
     }
@@ -489,6 +513,7 @@ static void run_notification(struct event *event)
     if (log->appending || !log->loaded) {
         return;
     }
+
     if (link->stopped_until_us > now(link)) {
         timeline_set(&link->world->timeline, event, link->stopped_until_us);
     } else if (link->cut || !store_of(link)->up) {
@@ -498,7 +523,7 @@ static void run_notification(struct event *event)
     }
 }
 
-/* The leases that another replica may have renewed. */
+/* Asks the store for the expiry times of leases, because silos may have renewed them through another tracker. */
 static void refresh_lease_ends(struct link_log *log)
 {
     uint64_t due[STORE_MODEL_LEASES];
@@ -506,10 +531,12 @@ static void refresh_lease_ends(struct link_log *log)
     if (count == 0) {
         return;
     }
+
     struct request *request = make_request(log->link, log, REQUEST_LEASE_ENDS, NULL);
     request->head = log->delivered;
     request->leases = allocate(count, sizeof *request->leases);
     request->count = count;
+
     for (size_t i = 0; i < count; i++) {
         request->leases[i] = (struct store_lease){due[i], lease_views_ttl_ms(&log->views, due[i])};
     }
@@ -548,11 +575,13 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     struct store_link *link = (struct store_link *)(void *)base;
     struct link_log *log = allocate(1, sizeof *log);
     QVT_ASSERT(strcmp(name, "default") == 0);
+
     log->base.store = base;
     log->link = link;
     log->notification = (struct event){.index = EVENT_NONE, .run = run_notification};
     log->tick = (struct event){.index = EVENT_NONE, .run = run_tick};
     list_init(&log->requests);
+
     list_push_back(&link->logs, &log->in_link);
     log->base.connected_us = monotonic_us(link);
     timeline_set(&link->world->timeline, &log->tick, now(link) + TICK_US);
@@ -568,6 +597,7 @@ static void close_log(struct store_log *base)
         QVT_ASSERT(request->kind >= REQUEST_RENEW);
         free_request(request);
     }
+
     timeline_remove(&log->link->world->timeline, &log->notification);
     timeline_remove(&log->link->world->timeline, &log->tick);
     list_remove(&log->in_link);
@@ -664,7 +694,7 @@ static void delete_cluster(struct store_log *base, const struct position *seen, 
     send_request(request);
 }
 
-/* What trackers tell each other beside the log takes no time here, and nothing depends on how old it is. */
+/* Trackers exchange these values outside the log. The model gives them no network delay. */
 static qvt_status publish_value(struct store_log *base, const char *tracker, const char *key, qvt_slice value,
                                 uint32_t ttl_ms)
 {
@@ -694,7 +724,8 @@ static const struct store_lease_ops lease_ops = {
     .count = count_leases,
 };
 
-/* As Redis with its mark, but at once. */
+/* Reports since when the store has lost no data. That is the tracker's start or the last loss, whichever is later. The
+ * answer has no network delay. */
 static void report_intact_since(struct store_log *base, store_on_began on_began, void *data)
 {
     const struct store_link *link = link_of(base);

@@ -1,4 +1,5 @@
-/* One replica's way to the shared store: the store interface over a network that delays, loses and is cut. */
+/* One tracker's connection to the model of the store. It implements the product's store interface
+ * (server/store/store.h) over a simulated network, which delays and loses messages. */
 #ifndef QVT_TESTS_SIMULATION_STORE_LINK_H
 #define QVT_TESTS_SIMULATION_STORE_LINK_H
 
@@ -11,33 +12,37 @@ struct link_log;
 
 /* The struct must not move while its store is open. */
 struct store_link {
-    struct store base; /* what the replica gets */
+    struct store base; /* The store interface that the tracker uses. It must be the first member. */
     struct clock clock;
     struct world *world;
     unsigned tracker;
-    int64_t offset_us;           /* the server's clock less the timeline's, as the last answer said */
-    int64_t monotonic_offset_us; /* likewise this machine's monotonic clock */
-    int64_t stopped_until_us;    /* takes in nothing before */
-    bool cut;                    /* nothing passes */
-    bool dead;                   /* the process was killed: everything fails at once */
-    unsigned conflicts;          /* appends lost in a row */
-    unsigned most_losses;        /* while nothing was wrong: see judge */
-    struct list logs;            /* of one cluster: one that is being closed may be left beside the new one */
-    struct list list_requests;   /* requests that belong to no log */
+    int64_t offset_us;           /* The store's clock minus the simulation's clock, as of the last answer. */
+    int64_t monotonic_offset_us; /* The tracker's monotonic clock minus the simulation's clock. */
+    int64_t stopped_until_us;    /* The tracker's process is suspended until this time. */
+    bool cut;                    /* A partition separates the tracker from the store. */
+    bool dead;                   /* The tracker was killed, so each request fails at once. */
+    unsigned conflicts;          /* How many appends in a row have had a conflict. */
+    unsigned most_losses;        /* While nothing was wrong: see judge. */
+
+    /* The open logs of the cluster. There may be two while the tracker closes one and opens the next. */
+    struct list logs;
+
+    struct list list_requests; /* Pending requests for the list of clusters, which belong to no log. */
 };
 
+/* Initializes the link for a new process of the tracker with this index. */
 void store_link_init(struct store_link *link, struct world *world, unsigned tracker);
 
-/* The process dies: nothing is sent any more. Its service is to be closed next. */
+/* Makes all further requests fail, because the tracker's process ends. Next, call api_close and store_link_fail_all. */
 void store_link_kill(struct store_link *link);
 
-/* Whatever still waits for an answer fails. The log is closed by its replica. */
+/* Fails all pending requests of the open logs. The tracker closes the logs itself. */
 void store_link_fail_all(struct store_link *link);
 
-/* The link leads to another machine of the store from now on. */
+/* Records that the link has just connected again, as it does after a fail-over. */
 void store_link_reconnect(struct store_link *link);
 
-/* The store has something new: it is heard of after a while. */
+/* Schedules the delivery of the store's new changes to the tracker, after a network delay. */
 void store_link_notify(struct store_link *link);
 
 #endif

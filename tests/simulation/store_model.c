@@ -1,3 +1,8 @@
+/* Each append and each update of a lease becomes a struct store_write. The primary applies the write at once. The write
+ * then waits in a queue for lag_us, until the standby applies it too. A fail-over discards that queue, which is how the
+ * store loses acknowledged writes.
+ *
+ * The model has fixed capacities, and aborts if a story exceeds them. */
 #include "tests/simulation/store_model.h"
 
 #include <stdlib.h>
@@ -5,13 +10,13 @@
 
 #include "base/check.h"
 
-/* One write of the script, as the standby gets it. */
+/* One atomic write, which first the primary and later the standby applies. */
 struct store_write {
     struct list link;
-    int64_t due_us; /* of the timeline */
+    int64_t due_us; /* When the standby applies the write, by the simulation's clock. */
     struct change **changes;
     size_t change_count;
-    struct model_lease *leases; /* granted or renewed */
+    struct model_lease *leases; /* The leases that the write grants or renews. */
     size_t lease_count;
     uint64_t *ends;
     size_t end_count;
@@ -19,7 +24,7 @@ struct store_write {
     bool grants;
 };
 
-/* ---- what one Redis has ---- */
+/* ---- the data of one node ---- */
 
 static size_t find_record(const struct store_node *node, uint32_t kind, qvt_slice key)
 {
@@ -83,16 +88,18 @@ static void apply_change(struct store_node *node, struct change *change)
     for (size_t k = 0; k < change->put_count; k++) {
         put_record(node, change->puts[k]);
     }
+
     for (size_t k = 0; k < change->delete_count; k++) {
         remove_record(node, change->deletes[k].kind, change->deletes[k].key);
     }
+
     qvt_status status = history_reserve(&node->history, 1);
     QVT_ASSERT(status == QVT_OK);
     history_push(&node->history, change, HISTORY_UNDATED);
     node->head = change->position;
 }
 
-/* witness: told of each change before it is made; NULL: nobody. */
+/* Unless `observed` is NULL, its on_append callback sees each change before the node applies it. */
 static void apply_write(struct store_node *node, const struct store_write *write, const struct store_model *observed)
 {
     for (size_t i = 0; i < write->change_count; i++) {
@@ -101,12 +108,15 @@ static void apply_write(struct store_node *node, const struct store_write *write
         }
         apply_change(node, write->changes[i]);
     }
+
     if (write->change_count > 0) {
         history_drop_below(&node->history, write->keep_from);
     }
+
     for (size_t i = 0; i < write->lease_count; i++) {
         set_lease(node, &write->leases[i], write->grants);
     }
+
     for (size_t i = 0; i < write->end_count; i++) {
         end_lease(node, write->ends[i]);
     }
@@ -117,9 +127,11 @@ static void clear_node(struct store_node *node)
     for (size_t i = 0; i < node->record_count; i++) {
         image_unref(node->records[i]);
     }
+
     for (size_t i = 0; i < node->closed_count; i++) {
         change_unref(node->closed[i]);
     }
+
     free(node->closed);
     history_deinit(&node->history);
     *node = (struct store_node){.record_count = 0};
@@ -175,7 +187,7 @@ static void *allocate(size_t count, size_t size)
     return memory;
 }
 
-/* ---- the script ---- */
+/* ---- the store's operations ---- */
 
 void store_model_init(struct store_model *store)
 {
@@ -213,6 +225,7 @@ void store_model_tick(struct store_model *store, int64_t now_us)
         renew_all(node, now_us);
         renew_all(&store->standby, now_us);
     }
+
     store->stepped = false;
     node->tick_us = now_us;
     store->standby.tick_us = now_us;
@@ -227,6 +240,7 @@ size_t store_model_changes_after(const struct store_model *store, const struct p
         (position->revision > 0 && strcmp(position->store_id, node->head.store_id) != 0)) {
         return 0;
     }
+
     size_t count = (size_t)(node->head.revision - position->revision);
     *out = allocate(count, sizeof(struct change *));
     for (size_t i = 0; i < count; i++) {
@@ -235,7 +249,7 @@ size_t store_model_changes_after(const struct store_model *store, const struct p
     return count;
 }
 
-/* As in the script, a turn ends if the clock steps back. */
+/* A turn also ends if the clock steps back, as it does in the product's Lua script. */
 static bool turn_lasts(const struct append_turn *turn, int64_t now_us)
 {
     return turn->conflicts > 0 && now_us < turn->until_us && turn->until_us <= now_us + STORE_MODEL_TURN_US;
@@ -271,17 +285,21 @@ static struct store_write *make_write(const struct store_append *append, int64_t
     write->changes = allocate(append->change_count, sizeof(struct change *));
     write->leases = allocate(append->grant_count, sizeof *write->leases);
     write->ends = allocate(append->end_count, sizeof *write->ends);
+
     for (size_t i = 0; i < append->change_count; i++) {
         write->changes[write->change_count++] = change_ref(append->changes[i]);
     }
+
     for (size_t i = 0; i < append->grant_count; i++) {
         const struct store_lease *lease = &append->grants[i];
         write->leases[write->lease_count++] =
             (struct model_lease){lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000, lease->ttl_ms};
     }
+
     for (size_t i = 0; i < append->end_count; i++) {
         write->ends[write->end_count++] = append->ends[i];
     }
+
     write->keep_from = append->keep_from;
     write->grants = true;
     return write;
@@ -306,22 +324,26 @@ void store_model_append(struct store_model *store, const struct store_append *ap
 {
     *answer = (struct append_result){.outcome = STORE_APPENDED};
     store_model_tick(store, now_us);
+
     if (!position_equal(append->expected, &store->primary.head)) {
         note_conflict(store, tracker, conflicts + 1, now_us);
         answer_conflict(store, append, answer);
         answer->turn_left_us = is_turn_of_other_tracker(store, tracker, now_us) ? store->turn.until_us - now_us : 0;
         return;
     }
+
     if (is_turn_of_other_tracker(store, tracker, now_us)) {
         answer->outcome = STORE_CONFLICT;
         answer->out_of_turn = true;
         answer->turn_left_us = store->turn.until_us - now_us;
         return;
     }
+
     if (!have_leases_lapsed(&store->primary, append, now_us)) {
         answer->outcome = STORE_UNMET;
         return;
     }
+
     store->turn.conflicts = 0;
     commit_write(store, make_write(append, now_us), timeline_us);
     store->on_changed(store->data);
@@ -333,6 +355,7 @@ uint32_t store_model_renew_lease(struct store_model *store, const struct store_l
     if (find_lease(&store->primary, lease->incarnation) == NULL) {
         return 0;
     }
+
     struct store_write *write = allocate(1, sizeof *write);
     write->leases = allocate(1, sizeof *write->leases);
     write->leases[write->lease_count++] =
@@ -394,29 +417,36 @@ void store_model_fail_over(struct store_model *store, int64_t timeline_us)
 {
     replicate_due_writes(store, timeline_us);
     drop_unreplicated(store);
-    /* A standby that is so far behind lacks the last ticks too, so its leases begin anew. */
+
+    /* A standby with such a long lag has also missed the last ticks. So the next tick renews all leases. */
     if (store->lag_us > STORE_MODEL_TICK_GAP_US && store->standby.tick_us != 0) {
         store->standby.tick_us -= store->lag_us;
     }
+
     struct store_node old = store->primary;
     store->primary = store->standby;
+
     store->standby = (struct store_node){.head = store->primary.head};
     struct store_node *copy = &store->standby;
     const struct store_node *from = &store->primary;
     memcpy(copy, from, sizeof *copy);
     memset(&copy->history, 0, sizeof copy->history);
     copy->closed = allocate(from->closed_count, sizeof(struct change *));
+
     for (size_t i = 0; i < copy->closed_count; i++) {
         copy->closed[i] = change_ref(from->closed[i]);
     }
+
     for (size_t i = 0; i < copy->record_count; i++) {
         image_ref(copy->records[i]);
     }
+
     qvt_status status = history_reserve(&copy->history, from->history.count);
     QVT_ASSERT(status == QVT_OK);
     for (size_t i = 0; i < from->history.count; i++) {
         history_push(&copy->history, history_at(&from->history, from->history.first_revision + i), HISTORY_UNDATED);
     }
+
     clear_node(&old);
     store->turn.conflicts = 0;
     store->on_changed(store->data);
@@ -440,9 +470,11 @@ static void close_history(struct store_node *node, const char *store_id)
     for (size_t i = 0; i < node->closed_count; i++) {
         closed[i] = node->closed[i];
     }
+
     for (size_t i = 0; i < history->count; i++) {
         closed[node->closed_count + i] = change_ref(history_at(history, history->first_revision + i));
     }
+
     free(node->closed);
     node->closed = closed;
     node->closed_count += history->count;
@@ -456,7 +488,8 @@ void store_model_change_id(struct store_model *store, const struct position *see
     if (seen->revision == 0 || !position_equal(seen, &store->primary.head)) {
         return;
     }
-    /* The standby has it at once: what it lacks is no part of this. */
+
+    /* The model never loses a change of the store id, so the standby first applies all pending writes. */
     replicate_due_writes(store, INT64_MAX);
     close_history(&store->primary, store_id);
     close_history(&store->standby, store_id);

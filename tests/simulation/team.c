@@ -1,3 +1,8 @@
+/* One timer drives each team. Four times a second, it lets the pods serve calls, and runs the deployment and the
+ * judges. About once a second, the team reads the store directly and takes at most one action.
+ *
+ * While faults happen, the team deploys and interferes at random. Afterwards it does only what its last release needs
+ * to end, such as resuming a paused rollout. */
 #include "tests/simulation/team.h"
 
 #include <stdio.h>
@@ -19,7 +24,7 @@ enum {
     DRAIN_MS = 20000
 };
 
-/* After the faults, a team rolls a build back if its rollout may have needed an operator for this time. */
+/* After the faults, a team rolls back a rollout for which may_need_operator has been true for this long. */
 #define PATIENCE_US (REACH_JUDGE_STOP_US + INT64_C(20000000))
 
 static int64_t now(const struct team *team)
@@ -93,7 +98,7 @@ static unsigned target_of(const rollout_message *rollout)
     return build_number_of(rollout->target_build->build_id);
 }
 
-/* Whether all pods have the team's last build, and that build is current. */
+/* Returns whether all pods have the team's last build, and that build is current. */
 static bool has_settled(const struct team *team)
 {
     const service_message *service = team_service(team);
@@ -108,18 +113,21 @@ bool team_is_done(const struct team *team)
 
 /* ---- calls of actors ---- */
 
-/* The pods of a build share its slots. If no pod has slots, all pods share all calls. */
+/* Divides the calls among the builds by their slots, and evenly among each build's pods. If no running build has slots,
+ * all pods get equal parts. */
 static void serve_calls(struct team *team)
 {
     struct deployment *deployment = &team->deployment;
     const service_message *service = team_service(team);
     double slots[DEPLOYMENT_PODS], all = 0;
+
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         const struct pod *pod = &deployment->pods[i];
         const build_message *build = pod_runs(pod) ? team_find_build(service, pod->silo.minor) : NULL;
         slots[i] = build == NULL ? 0 : (double)build->slots / deployment_running(deployment, pod->silo.minor);
         all += slots[i];
     }
+
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         struct pod *pod = &deployment->pods[i];
         if (pod_runs(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(team)) {
@@ -174,7 +182,7 @@ static struct call_args args_with_steps(const struct team *team, enum call_kind 
                               .keeps_current = team->keeps_current};
 }
 
-/* Without the etag, a resume that arrives late could accept a finding. */
+/* A resume carries the rollout's etag. Otherwise a delayed resume could undo a later freeze. */
 static void control_rollout(struct team *team, const rollout_message *rollout, int action)
 {
     struct call_args args = {.kind = CALL_CONTROL_ROLLOUT, .action = action};
@@ -183,7 +191,8 @@ static void control_rollout(struct team *team, const rollout_message *rollout, i
     send_request(team, args);
 }
 
-/* Rejects any build, or orders or withdraws a skip for the deployed build or the next one. */
+/* Sends a random ControlBuild request. It rejects a random build, or it allows or forbids the deployed or next build to
+ * skip its steps. */
 static void control_build(struct team *team)
 {
     struct dice *dice = &team->world->dice;
@@ -212,7 +221,7 @@ void team_deploy(struct team *team, unsigned build)
     team->waits_us = now(team);
 }
 
-/* An operator drains any silo, whoever needs it. */
+/* Drains a random silo by hand, even if callers need it. */
 static void drain_silo(struct team *team)
 {
     const struct pod *pod = &team->deployment.pods[dice_roll(&team->world->dice, 2 * team->deployment.replicas)];
@@ -264,7 +273,8 @@ static void deploy_random_build(struct team *team)
     }
 }
 
-/* If nothing that the pods do shows which build the team wants, it starts the rollout by hand. */
+/* Trackers cannot always tell from the pods which build the team wants. After a long wait, the team starts the rollout
+ * by hand. */
 static void start_rollout_if_missing(struct team *team, const service_message *service, const rollout_message *rollout)
 {
     const unsigned build = team->deployment.minor;
@@ -277,7 +287,8 @@ static void start_rollout_if_missing(struct team *team, const service_message *s
     }
 }
 
-/* It looks about once a second, so a chance of 100 in a thousand takes about 10 s. */
+/* Reacts to the state of the release. This runs about once a second and acts in 10 % of the runs, so a reaction takes
+ * about 10 s. */
 static void follow_release(struct team *team, const service_message *service)
 {
     struct dice *dice = &team->world->dice;
@@ -285,9 +296,11 @@ static void follow_release(struct team *team, const service_message *service)
     const enum proto_rollout_state state =
         rollout == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)rollout->state;
     start_rollout_if_missing(team, service, rollout);
+
     if (team->call != NULL || !dice_per_mille(dice, 100)) {
         return;
     }
+
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         control_rollout(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
     } else if (now(team) - team->stuck_since_us > PATIENCE_US) {
@@ -318,7 +331,8 @@ static bool standby_has_service(const struct team *team)
     return false;
 }
 
-/* The policy only makes the steps short. The first release waits until the standby knows the first build. */
+/* The team first sets a policy with short steps. It begins to deploy when the store's standby has the service, so that
+ * a fail-over cannot lose the first build. */
 static void take_next_action(struct team *team)
 {
     const service_message *service = team_service(team);
@@ -334,7 +348,7 @@ static void take_next_action(struct team *team)
     }
 }
 
-/* ---- turns ---- */
+/* ---- the timer ---- */
 
 /* Makes a build unreachable when its rollout reaches the step in unreachable_steps. If such a build still becomes
  * current, the team repairs the network. */
@@ -397,14 +411,15 @@ static void run_turn(struct event *event)
     timeline_set(&team->world->timeline, event, now(team) + TURN_US);
 }
 
-/* The deployment is that of the manual, without maxUnavailable. It is small and has short steps, so that many releases
- * end. */
+/* Adapts the team to a story of --callers. maxUnavailable is 0, as the manual advises. Few pods and short steps let
+ * many releases finish within the story. */
 static void prepare_for_callers(struct team *team, unsigned index)
 {
     struct dice *dice = &team->world->dice;
     struct deployment *deployment = &team->deployment;
     team->service = deployment->service = index == TEAM_ORDERS ? "orders" : "front";
     team->step_ms /= 3;
+
     deployment->types = 1u << index;
     deployment->keeps_other_images = dice_per_mille(dice, 600);
     deployment->replicas = 1 + dice_roll(dice, deployment->keeps_other_images ? 2 : 4);
@@ -426,21 +441,26 @@ void team_init(struct team *team, struct world *world, unsigned index)
                           .unreachable_steps = {TEAM_NEVER},
                           .deploys_us = INT64_MAX,
                           .turn = {.index = EVENT_NONE, .run = run_turn}};
+
     team->step_ms = 10000 + dice_roll(dice, 4000);
     team->rolls_back = dice_per_mille(dice, 700);
     team->keeps_current = dice_per_mille(dice, 300);
+
     deployment_init(deployment, world, index == 0 ? 12 : 6);
     deployment->service = team->service;
     deployment->is_harmed = dice_per_mille(dice, 400);
     deployment->types = index == 0 ? 3 : 1;
     deployment->created = index * SECOND_PODS_FROM;
+
     if (team->keeps_current) {
         deployment->max_surge = deployment->replicas_max;
         deployment->max_unavailable = 0;
     }
+
     if (world->has_version_callers) {
         prepare_for_callers(team, index);
     }
+
     world_trace(world, "these are the pods of %s%s", team->service, team->keeps_current ? ", with keepCurrent" : "");
     timeline_set(&world->timeline, &team->turn, world->timeline.now_us);
 }

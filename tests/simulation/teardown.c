@@ -1,5 +1,5 @@
-/* Each step follows a fresh look with ListServices, as in client/qvtctl/release/teardown.c. The silos and their drains
- * are read from the store itself, in the place of linearizable reads. */
+/* Each step begins with a call of ListServices, as in client/qvtctl/release/teardown.c. Where qvtctl reads silos and
+ * drains with linearizable reads, the model reads the store directly. */
 #include "tests/simulation/teardown.h"
 
 #include <stdio.h>
@@ -23,7 +23,7 @@ static int64_t now(const struct teardown *teardown)
     return world_of(teardown)->timeline.now_us;
 }
 
-/* The drains of this run stay as they are. */
+/* Ends this run of the command, and schedules the next one. Drains that the run has begun continue. */
 static void end_run(struct teardown *teardown)
 {
     struct dice *dice = &world_of(teardown)->dice;
@@ -35,7 +35,7 @@ static void end_run(struct teardown *teardown)
 
 /* ---- drains ---- */
 
-/* The next look repeats a request that has got no answer, or that a brief need has refused. */
+/* If the request got no answer, or the build is needed only briefly, the next poll repeats the request. */
 static void on_drain(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct teardown *teardown = data;
@@ -51,7 +51,7 @@ static void on_drain(void *data, const struct call_args *args, const struct repl
     }
 }
 
-/* Returns whether the silo is empty. Its process then goes on until the release stops it. */
+/* Requests a drain unless the silo is draining already. Returns whether the silo is empty. */
 static bool drain_silo(struct teardown *teardown, const struct mirror_silo *silo)
 {
     struct world *world = world_of(teardown);
@@ -80,9 +80,10 @@ static bool drain_build(struct teardown *teardown, unsigned build)
     return is_empty;
 }
 
-/* ---- what a look leads to ---- */
+/* ---- reacting to ListServices ---- */
 
-/* Whether this run must leave the build alone. Sets *goes_on if the need is about to end. */
+/* Returns whether the tracker lists the build as needed. If the need will end soon, sets *goes_on, so that the run
+ * keeps polling. */
 static bool is_needed(struct teardown *teardown, const service_listing *seen, const build_message *build, bool *goes_on)
 {
     for (size_t i = 0; !teardown->is_older_qvtctl && i < seen->n_needs; i++) {
@@ -105,7 +106,7 @@ static bool is_obsolete(const struct team *team, const service_message *service,
            number != team->deployment.minor && deployment_running(&team->deployment, number) > 0;
 }
 
-/* Returns whether the run goes on. */
+/* Drains the obsolete builds that no caller needs, and stops those that are empty. Returns whether to keep polling. */
 static bool stop_obsolete_builds(struct teardown *teardown, const service_listing *seen, int64_t polled_us)
 {
     const service_message *service = seen->services[0];
@@ -132,7 +133,7 @@ static bool stop_obsolete_builds(struct teardown *teardown, const service_listin
     return goes_on;
 }
 
-/* Returns whether the run goes on. */
+/* Deploys the current build again if the deployed one is rejected and not needed. Returns whether to keep polling. */
 static bool undo_rejected(struct teardown *teardown, const service_listing *seen, int64_t polled_us)
 {
     const service_message *service = seen->services[0];

@@ -1,6 +1,6 @@
-/* The part of `qvtctl release` that gets rid of the builds that have lost. Among plain processes, it drains and stops
- * them. On Kubernetes, it undoes the deployment of a rejected build. It runs again and again, and a run may be
- * interrupted. */
+/* A model of the last phase of `qvtctl release`, which removes replaced and rejected builds. With plain processes, it
+ * drains and stops these builds. On Kubernetes, it undoes the deployment of a rejected build. The command runs
+ * repeatedly, and any run may be interrupted. */
 #ifndef QVT_TESTS_SIMULATION_TEARDOWN_H
 #define QVT_TESTS_SIMULATION_TEARDOWN_H
 
@@ -8,17 +8,19 @@
 
 struct teardown {
     struct team *team;
-    bool is_older_qvtctl; /* this run is that of an earlier qvtctl, which does not read the needs */
-    struct call *poll;    /* NULL: none is under way */
-    int64_t next_poll_us; /* its next look */
-    /* What the run came to. */
-    uint64_t left;    /* how often a run left a needed build alone */
-    uint64_t refused; /* drains that got BUILD_NEEDED */
+    bool is_older_qvtctl; /* This run models an older qvtctl, which does not ask which builds callers need. */
+    struct call *poll;    /* The ListServices call in flight, or NULL. */
+    int64_t next_poll_us; /* When the next ListServices call is due. */
+
+    /* Statistics for the summary that main.c prints. */
+    uint64_t left;    /* How often a run kept a build running because callers needed it. */
+    uint64_t refused; /* How many drains trackers have refused with BUILD_NEEDED. */
 };
 
+/* Initializes the teardown for the team's service. Its first run begins after 1 to 15 s. */
 void teardown_init(struct teardown *teardown, struct team *team);
 
-/* Does what is due. Call it several times a second. */
+/* Polls a tracker if that is due. The answer triggers the next step. Call it several times a second. */
 void teardown_turn(struct teardown *teardown);
 
 #endif

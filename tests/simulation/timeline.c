@@ -46,6 +46,7 @@ void timeline_remove(struct timeline *timeline, struct event *event)
     if (index == EVENT_NONE) {
         return;
     }
+
     struct event *last = timeline->heap[--timeline->count];
     event->index = EVENT_NONE;
     if (last != event) {
@@ -63,6 +64,7 @@ void timeline_set(struct timeline *timeline, struct event *event, int64_t at_us)
         timeline->heap = realloc(timeline->heap, timeline->capacity * sizeof(struct event *));
         QVT_ASSERT(timeline->heap != NULL);
     }
+
     event->at_us = at_us < timeline->now_us ? timeline->now_us : at_us;
     event->order = timeline->order++;
     timeline->heap[timeline->count] = event;
@@ -75,6 +77,7 @@ bool timeline_step(struct timeline *timeline, int64_t until_us)
         timeline->now_us = until_us;
         return false;
     }
+
     struct event *event = timeline->heap[0];
     timeline_remove(timeline, event);
     timeline->now_us = event->at_us;
@@ -91,6 +94,7 @@ void timeline_deinit(struct timeline *timeline)
             event->drop(event);
         }
     }
+
     free(timeline->heap);
     *timeline = (struct timeline){.heap = NULL};
 }

@@ -1,4 +1,5 @@
-/* Virtual time: events in order of their moments, those of one moment in the order they were added. */
+/* The virtual clock and its queue of events. Events run in the order of their times. Events with the same time run in
+ * the order in which they were scheduled. */
 #ifndef QVT_TESTS_SIMULATION_TIMELINE_H
 #define QVT_TESTS_SIMULATION_TIMELINE_H
 
@@ -6,18 +7,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Embedded in what happens. Start with index EVENT_NONE. It is out of the timeline when `run` is called. */
+/* A timer that its owner embeds in its own struct. Initialize `index` with EVENT_NONE, which means "not scheduled". The
+ * timeline removes the event before it calls `run`, so `run` may schedule or free the event. */
 struct event {
     int64_t at_us;
     uint64_t order;
     size_t index;
     void (*run)(struct event *event);
-    void (*drop)(struct event *event); /* the run ends before the event: frees; NULL: nothing to free */
+    void (*drop)(struct event *event); /* Frees the event if the story ends before it runs. May be NULL. */
 };
 
 #define EVENT_NONE SIZE_MAX
 
-/* Invariant: no event is before its parent in the heap. Start from {0}. */
+/* The events form a binary min-heap. A zeroed struct is an empty timeline. */
 struct timeline {
     int64_t now_us;
     uint64_t order;
@@ -26,14 +28,17 @@ struct timeline {
     size_t capacity;
 };
 
-/* Adds the event, or moves it; a moment that has passed is now. */
+/* Schedules the event, or reschedules it. If at_us is in the past, the event gets the current time. */
 void timeline_set(struct timeline *timeline, struct event *event, int64_t at_us);
+
+/* Cancels the event. Does nothing if the event is not scheduled. */
 void timeline_remove(struct timeline *timeline, struct event *event);
 
-/* Runs the first event, unless it comes after until_us: then only the time moves there. False: none was run. */
+/* Advances the clock to the earliest event, runs that event and returns true. If no event is due by until_us, advances
+ * the clock to until_us and returns false. */
 bool timeline_step(struct timeline *timeline, int64_t until_us);
 
-/* Drops every event and frees the heap. */
+/* Calls `drop` for each remaining event, and frees the heap. */
 void timeline_deinit(struct timeline *timeline);
 
 #endif

@@ -77,7 +77,7 @@ static void on_closed(void *data)
     tracker->closed = true;
 }
 
-/* A server that cannot load what is stored ends; its supervisor starts it again. */
+/* If the real tracker cannot load the store, it exits and its supervisor restarts it. The restart event models that. */
 static void on_ready(void *data, const qvt_error *error)
 {
     struct tracker *tracker = data;
@@ -94,12 +94,14 @@ void tracker_start(struct tracker *tracker)
         tracker_kill(tracker, 500000);
         return;
     }
+
     tracker->process++;
     tracker->started_us = world->timeline.now_us;
     tracker->up = true;
     tracker->wakes_us = 0;
     tracker->head = (struct position){.revision = 0};
     store_link_init(&tracker->link, world, tracker->index);
+
     const struct api_options options = {
         .store = &tracker->link.base,
         .entropy = &world->tokens.entropy,
@@ -114,6 +116,7 @@ void tracker_start(struct tracker *tracker)
         .has_caller_gone = call_has_caller_gone,
         .observer = {on_wake, on_ready, tracker},
     };
+
     world_trace(world, "%s starts", tracker->name);
     qvt_status status = api_new(&tracker->api, &options);
     QVT_ASSERT(status == QVT_OK);
@@ -128,6 +131,7 @@ static void end_process(struct tracker *tracker)
     timeline_remove(timeline, &tracker->turn);
     timeline_remove(timeline, &tracker->deadline);
     timeline_remove(timeline, &tracker->restart);
+
     world_tracker_gone(tracker->world, tracker);
     store_link_kill(&tracker->link);
     api_close(tracker->api, on_closed, tracker);
@@ -164,6 +168,7 @@ void tracker_check_mirror(struct tracker *tracker)
     if (!tracker->up || api_cluster_count(tracker->api) == 0) {
         return;
     }
+
     struct replica *replica = tracker->api->clusters[0]->replica;
     const struct position *head = mirror_head(replica_mirror(replica));
     if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {

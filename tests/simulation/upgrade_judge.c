@@ -1,3 +1,8 @@
+/* The judge compares each new record of a rollout or a drain with the stored one. It also remembers which queries each
+ * tracker has answered. From these, it knows which silos and versions callers still need.
+ *
+ * After a loss of data, the judge forgets the records that it has seen. Rules about durations do not apply shortly
+ * after a step of the store's clock. */
 #include "tests/simulation/upgrade_judge.h"
 
 #include <inttypes.h>
@@ -12,18 +17,20 @@
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
 
-/* Trackers tell each other what they counted every 2 s. Cuts and stops may delay that. */
+/* Trackers share their callers' queries every 2 s. This limit also allows for partitions and suspended trackers. */
 #define SHARED_WITHIN_US INT64_C(30000000)
+
+/* Trackers remember a query for COUNTED_US, and count queries in windows of WINDOW_US. */
 #define COUNTED_US INT64_C(600000000)
 #define WINDOW_US INT64_C(10000000)
 
-/* So long after a cluster's records are gone, its replicas are closed at the latest. */
+/* All trackers close a cluster within this time after its records are gone. */
 #define CLOSED_US INT64_C(20000000)
 
-/* By how much a replica may misjudge the store's clock. */
+/* The largest error of a tracker's estimate of the store's clock. */
 #define CLOCK_ERROR_US INT64_C(1500000)
 
-/* So long after the store's clock was set, replicas may go by the old one. */
+/* After a step of the store's clock, trackers may use the old time for this long. */
 #define CLOCK_HEARD_US INT64_C(15000000)
 
 static int64_t now(const struct upgrade_judge *judge)
@@ -49,7 +56,7 @@ static size_t type_index(qvt_slice actor_type)
     return actor_type.len == 1 && actor_type.data[0] == 'B' ? 1 : 0;
 }
 
-/* The MINOR of 1.MINOR.0. */
+/* Returns the number MINOR of the version "1.MINOR.0". */
 static unsigned read_minor(qvt_slice version)
 {
     unsigned minor = 0;
@@ -68,7 +75,7 @@ static void forget_records(struct upgrade_judge *judge)
     memset(judge->step_began_us, 0, sizeof judge->step_began_us);
 }
 
-/* When the store's data is another one, what was learnt from the revisions before no longer holds. */
+/* Forgets the remembered records if the store has lost data or changed its id since the last call. */
 static void follow_epoch(struct upgrade_judge *judge)
 {
     if (judge->epoch != judge->world->log_judge.epoch) {
@@ -119,14 +126,15 @@ static void check_step_time(struct upgrade_judge *judge, const Quark__Version__V
     }
 }
 
-/* The share that the steps have reached, whatever a control takes of it. */
+/* Returns the share that the steps have reached. It includes the actors that stay on the old version as a control
+ * group. */
 static uint32_t reached_share(const Quark__Version__V1__Rollout *rollout)
 {
     return rollout_basis_points(rollout) + rollout_control_basis_points(rollout);
 }
 
-/* Rules: each step is taken once, in order. The share that the steps have reached only grows. A completed rollout
- * still counts the silos that become ready. */
+/* Rules: a rollout takes each step once, in order. The share that its steps have reached only grows. A closed rollout
+ * changes only through a rollback, a rejection, or a silo that becomes ready. */
 static void check_step(struct upgrade_judge *judge, const struct change *change,
                        const Quark__Version__V1__Rollout *before, const Quark__Version__V1__Rollout *after)
 {
@@ -135,19 +143,23 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
     uint32_t expected = before->step + (change->event == CHANGE_EVENT_ROLLOUT_STEPPED ? 1 : 0);
     bool was_open = rollout_is_open((enum proto_rollout_state)before->state);
     bool admits = change->event == CHANGE_EVENT_SILO_READY && after->state == before->state;
+
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
         (!was_open && !admits && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK &&
          change->event != CHANGE_EVENT_BUILD_REJECTED)) {
         BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
                before->step, (int)before->state, after->step, (int)after->state);
     }
+
     if (rollout_is_open((enum proto_rollout_state)after->state) && reached_share(after) < reached_share(before)) {
         BROKEN(judge, "the share of rollout %" PRIu64 " falls from %u to %u", before->number, reached_share(before),
                reached_share(after));
     }
+
     if (after->rolled_back_as != before->rolled_back_as) {
         check_number(judge, after->rolled_back_as);
     }
+
     if (steps && change->request_id.len == 0) {
         check_step_time(judge, before);
     }
@@ -160,16 +172,18 @@ static void check_rollout(struct upgrade_judge *judge, const struct change *chan
     int64_t *began_us = &judge->step_began_us[after->number % UPGRADE_JUDGE_ROLLOUTS];
     world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %d", after->number, after->target_version,
                 after->step, (int)after->state);
+
     if (old == NULL) {
         check_number(judge, after->number);
         *began_us = now(judge);
     } else {
         Quark__Version__V1__Rollout *before = read_rollout(old);
         check_step(judge, change, before, after);
-        /* A pause adds to the step's time, so the step may only seem to last longer. */
+        /* The judge can ignore pauses, because it checks only that a step is not too short. */
         *began_us = before->step != after->step ? now(judge) : *began_us;
         quark__version__v1__rollout__free_unpacked(before, NULL);
     }
+
     judge->steps++;
     quark__version__v1__rollout__free_unpacked(after, NULL);
 }
@@ -192,13 +206,14 @@ uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *a
     return count;
 }
 
-/* The rollout as the change leaves it; NULL: there is none. */
+/* Returns the rollout as it will be after the change, or NULL if it does not exist. */
 static const rollout_message *rollout_after(const struct upgrade_judge *judge, const struct change *change,
                                             uint64_t number)
 {
     char room[ROLLOUT_KEY_MAX];
     qvt_slice key = rollout_key(room, number);
     const struct image *image = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, key);
+
     for (size_t i = 0; i < change->put_count; i++) {
         bool is_it =
             image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT && qvt_slice_equal(image_key(change->puts[i]), key);
@@ -207,7 +222,8 @@ static const rollout_message *rollout_after(const struct upgrade_judge *judge, c
     return image == NULL ? NULL : image_message(image);
 }
 
-/* Rule: the target's share falls below that of its step only for a control, or to keep the limit of load. */
+/* Rule: the target gets less than the share of its step only to keep a control group, or to avoid overloading its
+ * silos. */
 static void check_share_decrease(struct upgrade_judge *judge, const struct change *change,
                                  const Quark__Version__V1__ActorTypeState *state)
 {
@@ -220,7 +236,8 @@ static void check_share_decrease(struct upgrade_judge *judge, const struct chang
     }
 }
 
-/* A share does not know of the silos that the same append changes, so such a share is not checked. */
+/* Remembers a new state of an actor type, and checks its share if that has decreased. The check is skipped if the same
+ * append changes a silo, because the tracker computed the share without that change. */
 static void note_state(struct upgrade_judge *judge, const struct change *change, const struct image *image)
 {
     size_t type = type_index(image_key(image));
@@ -230,10 +247,12 @@ static void note_state(struct upgrade_judge *judge, const struct change *change,
     const uint64_t rollout = state->rollout == PLACEMENT_OVERFLOW || state->overflows ? 0 : state->rollout;
     const bool goes_on = noted > judge->states[type] && rollout != 0 && noted[-1].rollout == rollout;
     const bool falls = goes_on && noted[-1].basis_points > state->basis_points;
+
     *noted = (struct upgrade_state){change->position.revision, rollout,
                                     goes_on && !falls ? noted[-1].grows_since : change->position.revision,
                                     state->basis_points, ""};
     (void)snprintf(noted->target, sizeof noted->target, "%s", state->target_version);
+
     world_trace(judge->world, "  %s: current %s, target %s with %u, size %u", state->actor_type, state->current_version,
                 state->target_version, state->basis_points, state->size);
     if (falls && !change_restores(change) && judge->silo_put_us < now(judge)) {
@@ -260,15 +279,18 @@ static void check_actor(struct upgrade_judge *judge, const struct call_args *arg
     if (state == NULL || state->rollout == 0 || answer->n_silos == 0 || answer->other_version) {
         return;
     }
+
     if (actor->grows_since != state->grows_since) {
         *actor = (struct upgrade_actor){.grows_since = state->grows_since};
     }
+
     if (strcmp(answer->silos[0]->version, state->target) != 0) {
         actor->other_revision =
             reply->position.revision > actor->other_revision ? reply->position.revision : actor->other_revision;
     } else if (actor->target_revision == 0 || reply->position.revision < actor->target_revision) {
         actor->target_revision = reply->position.revision;
     }
+
     if (actor->target_revision != 0 && actor->other_revision >= actor->target_revision) {
         BROKEN(judge,
                "actor %s of %s is with %s at revision %" PRIu64 ", and no more at %" PRIu64 " of rollout %" PRIu64,
@@ -295,12 +317,14 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *ar
     struct upgrade_query *query = &judge->queries[type][args->has_version ? args->minor : WORLD_MINORS];
     const struct tracker *answering = &judge->world->trackers[tracker];
     follow_epoch(judge);
-    /* Finds in a cluster that nobody has created are not counted. */
+
+    /* Trackers do not record queries while the cluster does not exist, which revision 0 indicates. */
     if (answering->up && answering->process == process && reply->position.revision > 0) {
         query->last_us[tracker] = reply->sent_us;
         query->forward_steps_us[tracker] = judge->world->store.forward_steps_us;
         query->first_us[tracker] = query->first_us[tracker] == 0 ? now(judge) : query->first_us[tracker];
     }
+
     if (strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0) {
         check_actor(judge, args, reply, answer);
     }
@@ -308,12 +332,13 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *ar
 
 /* ---- drains ---- */
 
-/* Whether callers with this query get the silo. */
+/* Returns whether the silo may serve callers of this type and version. WORLD_MINORS means any version. */
 static bool serves_query(const struct mirror_silo *silo, size_t type, size_t minor)
 {
     qvt_slice rest = silo->versions;
     struct silo_view_version version;
     bool is_eligible = silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE;
+
     while (is_eligible && silo_view_next_version(&rest, &version)) {
         if (type_index(version.actor_type) == type && (minor == WORLD_MINORS || read_minor(version.text) >= minor)) {
             return true;
@@ -322,8 +347,8 @@ static bool serves_query(const struct mirror_silo *silo, size_t type, size_t min
     return false;
 }
 
-/* Whether every replica was asked this query by this time. Replicas close a cluster some seconds after its records
- * are gone, and forget then who asked. */
+/* Returns whether every tracker had answered this query by by_us, and must still remember it. Trackers forget all
+ * queries some seconds after the cluster's records are gone. */
 static bool is_known(const struct upgrade_judge *judge, const struct upgrade_query *query, int64_t by_us)
 {
     int64_t kept_us = judge->forgot_us == 0 ? 0 : judge->forgot_us + CLOSED_US;
@@ -342,6 +367,7 @@ static void check_query_keeps_silo(struct upgrade_judge *judge, qvt_slice silo_i
     bool had_it = false;
     size_t others = 0;
     struct mirror_silo silo;
+
     for (size_t i = 0; i < node->record_count; i++) {
         if (image_kind(node->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, node->records[i]) == QVT_OK &&
             serves_query(&silo, type, minor)) {
@@ -350,6 +376,7 @@ static void check_query_keeps_silo(struct upgrade_judge *judge, qvt_slice silo_i
             others += is_it ? 0 : 1;
         }
     }
+
     if (had_it && others == 0) {
         char version[16] = "any version";
         if (minor < WORLD_MINORS) {
@@ -360,8 +387,8 @@ static void check_query_keeps_silo(struct upgrade_judge *judge, qvt_slice silo_i
     }
 }
 
-/* Rule: a drain that was to be careful begins only if every query that has a silo keeps one. A query
- * that is first asked while the request is under way may come after the stop check. */
+/* Rule: a careful drain does not take the last silo of any known query. Queries that began after the operator sent the
+ * request do not count, because the tracker may have decided before they arrived. */
 static void check_careful_drain(struct upgrade_judge *judge, const struct change *change,
                                 const struct mirror_drain *drain)
 {
@@ -376,8 +403,9 @@ static void check_careful_drain(struct upgrade_judge *judge, const struct change
     }
 }
 
-/* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers.
- * One that has timed out may still become EMPTY. An operator may take over that of a release in any phase. */
+/* Rule: a drain enters each phase once, in order. There are three exceptions. A restored drain begins again when its
+ * silo registers. A drain that has timed out may still become EMPTY. An operator may take over a release's drain in any
+ * phase. */
 static void check_phase(struct upgrade_judge *judge, const struct mirror_drain *before,
                         const struct mirror_drain *after)
 {
@@ -410,6 +438,7 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
     if (before.awaited_until_us == 0) {
         check_phase(judge, &before, &after);
     }
+
     struct upgrade_drain *drain = &judge->drains[(size_t)(after.silo_id.data[1] - '0') % UPGRADE_JUDGE_SILOS];
     if (after.phase == DRAIN_PHASE_ANNOUNCED) {
         *drain = (struct upgrade_drain){.incarnation = after.incarnation,
@@ -421,15 +450,17 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
     } else if (after.phase == DRAIN_PHASE_UNREACHABLE) {
         drain->unreachable_us = now(judge);
     } else if (after.phase == DRAIN_PHASE_QUEUED) {
-        drain->unreachable_us = 0; /* it was that of an earlier drain, which was cancelled */
+        drain->unreachable_us = 0; /* Discard the time of an earlier, cancelled drain. */
     }
+
     drain->phase = (int)after.phase;
     judge->drained += after.phase == DRAIN_PHASE_EMPTY ? 1 : 0;
 }
 
-/* Rule: from UNREACHABLE on, nobody calls the silo who keeps answers for the cache time only. If callers did not
- * acknowledge the drain, it waits for that time. Then a replica that did not hear of the drain at once may have sent a
- * caller to the silo later. */
+/* Rule: once a drain is UNREACHABLE, no caller has an unexpired answer that names the silo.
+ *
+ * There is an exception if the drain has waited for the full cache time. A tracker that learned of the drain late may
+ * have named the silo after the drain began. */
 void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct cached_location *place)
 {
     follow_epoch(judge);
@@ -438,6 +469,7 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
                    drain->phase <= DRAIN_PHASE_EMPTY && drain->unreachable_us != 0;
     bool waited =
         drain->unreachable_us >= drain->announced_us + (int64_t)judge->world->cache_ttl_ms * 1000 - CLOCK_ERROR_US;
+
     /* If the store lost everything, trackers do not know any more what they told callers. */
     bool was_lost = strcmp(place->position.store_id, judge->world->store.primary.head.store_id) != 0;
     judge->called++;
@@ -465,6 +497,7 @@ void upgrade_judge_append(struct upgrade_judge *judge, const struct change *chan
     if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         forget_records(judge);
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
         switch (image_kind(image)) {
@@ -495,6 +528,7 @@ static void check_retirable(struct upgrade_judge *judge, unsigned tracker, const
     const struct upgrade_query *query =
         &judge->queries[type_index(qvt_slice_text(version->actor_type))][minor % WORLD_MINORS];
     judge->retirable++;
+
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         int64_t last_us = query->last_us[i];
         bool is_told = i == tracker || last_us < reply->sent_us - SHARED_WITHIN_US;

@@ -18,7 +18,7 @@ static void schedule_next_call(struct upgrade_operator *upgrader, int64_t least_
                  now(upgrader) + dice_between(&upgrader->world->dice, least_us, most_us));
 }
 
-/* What a replica cannot say now is asked of another, with the same request_id. */
+/* If the outcome is unknown, the operator retries at a random tracker with the same request id. */
 static void on_end(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct upgrade_operator *upgrader = data;
@@ -26,25 +26,31 @@ static void on_end(void *data, const struct call_args *args, const struct reply 
     upgrader->call = NULL;
     world_trace(world, "operator %d of %s: %s %s", args->kind, args->key, qvt_status_text(reply->status),
                 reply->reason);
+
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(upgrader) < upgrader->gives_up_us) {
         upgrader->endpoint = dice_roll(&world->dice, world->tracker_count);
         schedule_next_call(upgrader, 20000, 300000);
         return;
     }
+
     if (args->kind == CALL_LIST_VERSIONS && reply->status == QVT_OK) {
         upgrade_judge_versions(&world->upgrades, upgrader->endpoint, reply);
     }
+
     upgrader->has_open_request = false;
     schedule_next_call(upgrader, 0, 2000000 * (int64_t)world->time_scale);
 }
 
 static void choose_rollout(struct upgrade_operator *upgrader)
 {
-    static const int ACTIONS[] = {1, 2, 2, 3, 3, 4}; /* PAUSE, RESUME, ADVANCE, ROLL_BACK */
+    /* In RolloutAction, 1 is PAUSE, 2 is RESUME, 3 is ADVANCE and 4 is ROLL_BACK. */
+    static const int ACTIONS[] = {1, 2, 2, 3, 3, 4};
+
     struct world *world = upgrader->world;
     struct call_args *args = &upgrader->args;
     args->key[0] = dice_per_mille(&world->dice, 700) ? 'A' : 'B';
+
     if (dice_per_mille(&world->dice, 500)) {
         args->kind = CALL_START_ROLLOUT;
         world->newest_minor += world->newest_minor + 1 < WORLD_MINORS && dice_per_mille(&world->dice, 400) ? 1 : 0;
@@ -68,7 +74,8 @@ static void choose_drain(struct upgrade_operator *upgrader)
     args->step_ms = world->has_homes ? 1000 + dice_roll(&world->dice, 6000) : 8000 + dice_roll(&world->dice, 30000);
 }
 
-/* Mostly moves one of a few actors, so that moves of a slot follow each other. A silo that is unregistered goes on running. */
+/* Usually moves one of only two actors, so that the same slot moves many times. Sometimes unregisters a silo whose
+ * process keeps running. */
 static void choose_for_homes(struct world *world, struct call_args *args)
 {
     args->kind = !world->faults_are_over && dice_per_mille(&world->dice, 80) ? CALL_UNREGISTER : CALL_MOVE_ACTOR;
@@ -84,6 +91,7 @@ static void choose_request(struct upgrade_operator *upgrader)
     struct call_args *args = &upgrader->args;
     uint32_t roll = dice_roll(&world->dice, world->time_scale > 1 ? 15 : 10);
     *args = (struct call_args){.kind = CALL_LIST_VERSIONS};
+
     if (world->has_homes && dice_per_mille(&world->dice, 750)) {
         choose_for_homes(world, args);
     } else if (roll < 4) {
@@ -94,10 +102,12 @@ static void choose_request(struct upgrade_operator *upgrader)
         world_pick_silo(world, args->key);
         args->kind = CALL_CHECK_STOP;
     }
+
     if (call_is_write(args)) {
         world_request_id(world, args->request_id);
         upgrade_judge_asked(&world->upgrades, args);
     }
+
     upgrader->endpoint = dice_roll(&world->dice, world->tracker_count);
     upgrader->gives_up_us = now(upgrader) + RETRY_FOR_US;
     upgrader->has_open_request = true;

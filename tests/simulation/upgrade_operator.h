@@ -1,5 +1,6 @@
-/* Somebody who upgrades the cluster: starts, pauses, resumes, advances and rolls back rollouts, drains silos, and asks whether
- * silos may stop and which versions are still needed. */
+/* A human operator who sends random commands for upgrades, without a plan. The operator starts, pauses, resumes,
+ * advances and rolls back rollouts, and drains silos. It also asks whether a silo may stop, and which versions are
+ * still needed. */
 #ifndef QVT_TESTS_SIMULATION_UPGRADE_OPERATOR_H
 #define QVT_TESTS_SIMULATION_UPGRADE_OPERATOR_H
 
@@ -9,12 +10,13 @@ struct upgrade_operator {
     struct world *world;
     unsigned endpoint;
     struct call_args args;
-    bool has_open_request; /* the ask is not answered yet */
+    bool has_open_request; /* The request in `args` is in flight or waits for a retry. */
     struct call *call;
     int64_t gives_up_us;
     struct event next;
 };
 
+/* Initializes an operator, which then sends requests by itself until world->is_ending is set. */
 void upgrade_operator_init(struct upgrade_operator *upgrader, struct world *world);
 
 #endif

@@ -19,19 +19,23 @@ Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request 
     static const uint32_t SHARES[UPGRADE_REQUEST_STEPS] = {500, 2500, 6000, 10000};
     Quark__Version__V1__RolloutPolicy *policy = &upgrade->policy;
     fill_time(upgrade, args);
+
     for (size_t i = 0; i < UPGRADE_REQUEST_STEPS; i++) {
         quark__version__v1__rollout_step__init(&upgrade->step[i]);
         upgrade->step[i].basis_points = (args->shares == NULL ? SHARES : args->shares)[i];
         upgrade->step[i].time = &upgrade->time;
         upgrade->steps[i] = &upgrade->step[i];
     }
+
     quark__version__v1__rollout_policy__init(policy);
     policy->steps = upgrade->steps;
     policy->n_steps = UPGRADE_REQUEST_STEPS;
     policy->keep_current = args->keeps_current;
+
     if (args->service != NULL) {
         policy->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
     }
+
     if (args->rolls_back) {
         policy->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
     }
@@ -45,6 +49,7 @@ static void fill_start(struct upgrade_request *upgrade, struct call_args *args)
     quark__version__v1__start_rollout_request__init(&upgrade->request.start);
     quark__version__v1__rollout__init(rollout);
     quark__version__v1__rollout_type__init(&upgrade->type);
+
     upgrade->type.actor_type = args->key;
     upgrade->types[0] = &upgrade->type;
     rollout->target_version = upgrade->version;
@@ -53,6 +58,7 @@ static void fill_start(struct upgrade_request *upgrade, struct call_args *args)
     rollout->on_bad_version = policy->on_bad_version;
     rollout->steps = policy->steps;
     rollout->n_steps = policy->n_steps;
+
     upgrade->request.start.rollout = rollout;
     upgrade->request.start.replace = args->service != NULL;
     upgrade->request.start.request_id = args->request_id;
@@ -66,6 +72,7 @@ static void fill_find(struct upgrade_request *upgrade, struct call_args *args)
     find->actor_id = args->actor_id;
     find->caller = args->caller;
     find->silo_id = args->asking_silo;
+
     if (args->has_version) {
         find->version = upgrade->version;
         find->mode = args->is_strict ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT

@@ -1,4 +1,4 @@
-/* The requests of operators and callers that have to do with upgrades. */
+/* Builds and dispatches the requests about rollouts, drains, finds and readiness. call.c handles the other methods. */
 #ifndef QVT_TESTS_SIMULATION_UPGRADE_REQUEST_H
 #define QVT_TESTS_SIMULATION_UPGRADE_REQUEST_H
 
@@ -8,7 +8,7 @@ struct api;
 
 #define UPGRADE_REQUEST_STEPS 4u
 
-/* A request with what it points to. It must not move. */
+/* A request and the storage for its nested messages. Do not move the struct, because it points into itself. */
 struct upgrade_request {
     union {
         Quark__Version__V1__StartRolloutRequest start;
@@ -33,13 +33,16 @@ struct upgrade_request {
     char version[16];
 };
 
+/* Returns whether this module builds the requests of that method. */
 bool upgrade_request_handles(enum call_kind kind);
 
-/* The steps of the ask, for a policy. They are in `upgrade`. */
+/* Builds a rollout policy with the steps in `args`. The result points into *upgrade. */
 Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request *upgrade, const struct call_args *args);
 
-/* The request borrows from the ask. */
+/* Builds the request. It points into *args, so *args must outlive it. */
 void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args);
+
+/* Passes the request to the tracker's handler, which answers through `unary`. */
 void upgrade_request_dispatch(const struct upgrade_request *upgrade, enum call_kind kind, struct api *api,
                               qvt_rpc_unary *unary);
 

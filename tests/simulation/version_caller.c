@@ -31,7 +31,8 @@ static void on_found(void *data, const struct call_args *args, const struct repl
     }
 }
 
-/* A silo gives its id as its name, or gives the id beside the name of its program. */
+/* A silo can identify itself in two ways. Even builds send the silo id as `caller`, and odd builds send it as
+ * `silo_id`. */
 static void send_find(struct version_caller *caller)
 {
     struct world *world = caller->world;
@@ -70,7 +71,7 @@ static void set_query(struct version_caller *caller, struct version_query query)
     }
 }
 
-/* It names the version of one of the team's last three builds. */
+/* Returns a random query for the version of one of the team's last three builds. */
 static struct version_query pick_query(struct world *world, const struct team *team)
 {
     const unsigned age = dice_roll(&world->dice, team->builds < 3 ? team->builds : 3);
@@ -78,7 +79,8 @@ static struct version_query pick_query(struct world *world, const struct team *t
     return (struct version_query){team, build_minor_of(team->builds - 1 - age), is_strict};
 }
 
-/* Half of the queries of a program stay for the whole story. */
+/* Gives an outside program a new query when that is due. In half of the cases, the program keeps that query for
+ * good. */
 static void update_program_query(struct version_caller *caller)
 {
     struct world *world = caller->world;
@@ -108,7 +110,7 @@ static void update_pod_query(const struct version_callers *callers, struct versi
     }
 }
 
-/* A new build of `front` mostly calls `orders`. */
+/* Decides which version of `orders` each new build of `front` calls. One build in five calls nothing. */
 static void assign_build_queries(struct version_callers *callers)
 {
     struct world *world = callers->world;

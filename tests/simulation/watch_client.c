@@ -1,3 +1,8 @@
+/* The product's watcher writes its messages into a queue, which models a stream with flow control. The messages reach
+ * the client in order, each after a network delay. The client applies them to its view, and reports a broken rule if a
+ * change is missing, repeated or out of order.
+ *
+ * The stream loses no single message. A disconnect discards the whole queue. */
 #include "tests/simulation/watch_client.h"
 
 #include <inttypes.h>
@@ -11,7 +16,7 @@
 
 enum { WINDOW = 6 };
 
-/* A message on its way; blob NULL: the server ended the watch. */
+/* A message in flight. A length of 0 means that the tracker has ended the stream. */
 struct packet {
     struct list link;
     int64_t at_us;
@@ -24,7 +29,7 @@ static int64_t now(const struct watch_client *watch)
     return watch->world->timeline.now_us;
 }
 
-/* ---- the server's side ---- */
+/* ---- the tracker's side ---- */
 
 static bool is_open(void *data)
 {
@@ -48,6 +53,7 @@ static void queue_packet(struct watch_client *watch, const uint8_t *data, size_t
     if (len > 0) {
         memcpy(packet->data, data, len);
     }
+
     packet->len = len;
     packet->at_us = now(watch) + world_delay_us(watch->world, watch->tracker->index);
     packet->at_us = packet->at_us < watch->last_arrival_us ? watch->last_arrival_us : packet->at_us;
@@ -104,9 +110,11 @@ void watch_client_disconnect(struct watch_client *watch)
     watch->is_loading = false;
     forget_packets(watch);
     timeline_remove(&watch->world->timeline, &watch->ack);
+
     if (watcher != NULL) {
         watcher_free(watcher);
     }
+
     timeline_set(&watch->world->timeline, &watch->connect,
                  now(watch) + dice_between(&watch->world->dice, 5000, 1500000));
 }
@@ -135,6 +143,7 @@ static void run_connect(struct event *event)
     struct watch_query query = {.cluster = "", .resume_after = watch->has_position ? &watch->position : NULL};
     static const Quark__Version__V1__RecordKind homes = QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_HOMES;
     qvt_error error;
+
     mine.data = watch;
     query.record_kinds = &homes;
     query.record_kind_count = watch->on_record != NULL ? 1 : 0;
@@ -142,6 +151,7 @@ static void run_connect(struct event *event)
         watch_client_disconnect(watch);
         return;
     }
+
     watch->tracker = tracker;
     watch->last_arrival_us = now(watch);
     if (watcher_new(&watch->watcher, tracker->api, &query, &mine, &error) != QVT_OK) {
@@ -149,6 +159,7 @@ static void run_connect(struct event *event)
         watch_client_disconnect(watch);
         return;
     }
+
     watch->watch_number++;
     if (watch->answers_finds) {
         watcher_answers_finds(watch->watcher);
@@ -158,7 +169,7 @@ static void run_connect(struct event *event)
     world_trace(world, "watch %s on %s from %" PRIu64, watch->name, tracker->name, watch->position.revision);
 }
 
-/* What it has applied is on its way to the tracker. */
+/* If the client acts as a cache and has applied new changes, sends its position to the tracker. */
 static void schedule_ack(struct watch_client *watch)
 {
     bool has_changed =
@@ -177,6 +188,7 @@ static void run_ack(struct event *event)
         timeline_set(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
         return;
     }
+
     if (watch->watcher != NULL) {
         watcher_acknowledge(watch->watcher, &watch->acknowledged);
     }
@@ -200,14 +212,17 @@ static void keep_record(struct watch_client *watch, const Quark__Version__V1__Re
     if (watch->on_record != NULL) {
         watch->on_record(watch->data, watch->store_id, record);
     }
+
     if (record_is_for_upgrades((uint32_t)record->kind)) {
         return;
     }
+
     forget_record(watch, (uint32_t)record->kind, record->key);
     QVT_ASSERT(watch->record_count < WATCH_CLIENT_RECORDS && strlen(record->key) < sizeof watch->records[0].key);
     struct seen_record *seen = &watch->records[watch->record_count++];
     seen->kind = (uint32_t)record->kind;
     memcpy(seen->key, record->key, strlen(record->key) + 1);
+
     switch (record->value_case) {
     case QUARK__VERSION__V1__RECORD__VALUE_SILO: seen->mod_revision = record->silo->mod_revision; break;
     case QUARK__VERSION__V1__RECORD__VALUE_POLICY: seen->mod_revision = record->policy->mod_revision; break;
@@ -228,7 +243,7 @@ static struct position read_position(const Quark__Version__V1__Position *from)
     return position;
 }
 
-/* Rule: a watcher that keeps up sees every change once, in order, without gap. */
+/* Rule: a watch delivers every change exactly once and in order. */
 static void apply_change(struct watch_client *watch, const Quark__Version__V1__Change *change)
 {
     struct position position = read_position(change->position);
@@ -239,14 +254,17 @@ static void apply_change(struct watch_client *watch, const Quark__Version__V1__C
         world_broken(watch->world, "watch %s at revision %" PRIu64 " gets %" PRIu64 "%s", watch->name, last->revision,
                      position.revision, watch->is_loading ? " within a walk" : "");
     }
+
     log_judge_position(&watch->world->log_judge, watch->name, &position);
     memcpy(watch->store_id, position.store_id, sizeof watch->store_id);
     for (size_t i = 0; i < change->n_puts; i++) {
         keep_record(watch, change->puts[i]);
     }
+
     for (size_t i = 0; i < change->n_deletes; i++) {
         forget_record(watch, (uint32_t)change->deletes[i]->kind, change->deletes[i]->key);
     }
+
     watch->position = position;
     watch->has_position = true;
     watch->world->log_judge.watched++;
@@ -260,6 +278,7 @@ static void apply_position(struct watch_client *watch, const Quark__Version__V1_
         world_broken(watch->world, "watch %s at revision %" PRIu64 " is told that it saw %" PRIu64, watch->name,
                      watch->position.revision, position.revision);
     }
+
     watch->position = position;
     watch->has_position = true;
     watch->is_loading = false;
@@ -298,17 +317,20 @@ static void run_arrival(struct event *event)
     struct packet *packet = LIST_ENTRY(watch->packets.next, struct packet, link);
     list_remove(&packet->link);
     watch->packet_count--;
+
     if (packet->len == 0) {
         free(packet);
         watch_client_disconnect(watch);
         return;
     }
+
     Quark__Version__V1__WatchResponse *response =
         quark__version__v1__watch_response__unpack(NULL, packet->len, packet->data);
     free(packet);
     QVT_ASSERT(response != NULL);
     apply_response(watch, response);
     quark__version__v1__watch_response__free_unpacked(response, NULL);
+
     schedule_arrival(watch);
     schedule_ack(watch);
     if (watch->watcher != NULL && tracker_is_responsive(watch->tracker)) {
@@ -316,7 +338,7 @@ static void run_arrival(struct event *event)
     }
 }
 
-/* A view has no records of upgrades. */
+/* Counts the records that a view must have. A view omits the records of upgrades, such as rollouts and drains. */
 static size_t count_watched(const struct store_node *node)
 {
     size_t count = 0;
@@ -334,12 +356,14 @@ void watch_client_check_view(struct watch_client *watch)
                      watch->position.revision);
         return;
     }
+
     size_t same = 0;
     for (size_t i = 0; i < watch->record_count; i++) {
         const struct seen_record *seen = &watch->records[i];
         const struct image *image = store_model_record(&watch->world->store, seen->kind, qvt_slice_text(seen->key));
         same += image != NULL && image_origin(image).revision == seen->mod_revision ? 1 : 0;
     }
+
     if (same != watch->record_count || same != count_watched(node)) {
         world_broken(watch->world, "watch %s has %zu records, %zu of them right, of %zu", watch->name,
                      watch->record_count, same, count_watched(node));
@@ -351,10 +375,12 @@ void watch_client_init(struct watch_client *watch, struct world *world, unsigned
     *watch = (struct watch_client){.world = world};
     snprintf(watch->name, sizeof watch->name, "w%u", index);
     list_init(&watch->packets);
+
     watch->connect = (struct event){.index = EVENT_NONE, .run = run_connect};
     watch->arrival = (struct event){.index = EVENT_NONE, .run = run_arrival};
     watch->ack = (struct event){.index = EVENT_NONE, .run = run_ack};
     watch->answers_finds = dice_per_mille(&world->dice, 500);
+
     timeline_set(&world->timeline, &watch->connect,
                  world->timeline.now_us + dice_between(&world->dice, 100000, 5000000));
 }

@@ -1,5 +1,5 @@
-/* A client that watches a cluster through one replica after the other, resumes where it stood, and keeps a view of the
- * records. */
+/* A client that watches the cluster's changes, and keeps a copy of the records (its view). After a disconnect, it
+ * resumes from its last position at a random tracker. */
 #ifndef QVT_TESTS_SIMULATION_WATCH_CLIENT_H
 #define QVT_TESTS_SIMULATION_WATCH_CLIENT_H
 
@@ -14,7 +14,7 @@
 struct world;
 struct tracker;
 
-/* A record as the watch told it. */
+/* One record in the client's view. */
 struct seen_record {
     uint32_t kind;
     char key[64];
@@ -24,22 +24,23 @@ struct seen_record {
 struct watch_client {
     struct world *world;
     char name[8];
-    struct tracker *tracker; /* connected to; NULL: not */
-    struct watcher *watcher; /* NULL: the server has not begun, or has ended it */
-    uint64_t watch_number;   /* how many it has begun */
-    struct list packets;     /* on their way, in order */
+    struct tracker *tracker; /* The tracker to which the client is connected, or NULL. */
+    struct watcher *watcher; /* The tracker's side of the stream, or NULL if no stream is open. */
+    uint64_t watch_number;   /* How many streams the client has opened. */
+    struct list packets;     /* The messages in flight to the client, oldest first. */
     size_t packet_count;
     int64_t last_arrival_us;
-    bool is_loading;
+    bool is_loading; /* The tracker is sending all records after a reset. */
     bool has_position;
-    struct position position; /* applied up to here */
+    struct position position; /* The position of the last change that the client has applied. */
     struct seen_record records[WATCH_CLIENT_RECORDS];
     size_t record_count;
-    int64_t stalled_until_us;         /* takes in nothing before */
-    bool answers_finds;               /* from its view; drains wait for it */
-    struct position acknowledged;     /* it tells the tracker that it has applied this */
-    char store_id[STORE_ID_LEN + 1u]; /* of the records that arrive */
-    /* Gets each record, also those of homes. May be NULL. */
+    int64_t stalled_until_us;         /* The client reads no message before this time. */
+    bool answers_finds;               /* The client acts as a cache, so drains wait until it acknowledges them. */
+    struct position acknowledged;     /* The position in the client's last acknowledgement. */
+    char store_id[STORE_ID_LEN + 1u]; /* The store id to which the arriving records belong. */
+
+    /* Called for each record that arrives. If it is not NULL, the client also watches the records of homes. */
     void (*on_record)(void *data, const char *store_id, const Quark__Version__V1__Record *record);
     void *data;
     struct event ack;
@@ -47,19 +48,20 @@ struct watch_client {
     struct event arrival;
 };
 
+/* Initializes a client that connects by itself within 5 s. */
 void watch_client_init(struct watch_client *watch, struct world *world, unsigned index);
 void watch_client_deinit(struct watch_client *watch);
 
-/* The connection is gone; what was on its way too. It connects again by itself. */
+/* Breaks the connection, and discards the messages in flight. The client reconnects by itself. */
 void watch_client_disconnect(struct watch_client *watch);
 
-/* Opens a new watch after the pause, which begins with all records. */
+/* Breaks the connection. After pause_us, the client reconnects and asks for all records instead of resuming. */
 void watch_client_reload(struct watch_client *watch, int64_t pause_us);
 
-/* Takes in nothing for a while. */
+/* Makes the client read no message until until_us. */
 void watch_client_stall(struct watch_client *watch, int64_t until_us);
 
-/* Rule: a view that has caught up is the store's records. */
+/* Checks that the view equals the store's records. Call it at the end of a story, when all changes have arrived. */
 void watch_client_check_view(struct watch_client *watch);
 
 #endif

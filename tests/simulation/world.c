@@ -1,3 +1,11 @@
+/* Runs one story. Every story has the same phases:
+ *
+ * 1. The seed decides the limits, the network's quality and the number of participants.
+ * 2. The participants act while faults happen.
+ * 3. The faults end, and the cluster gets time to recover.
+ * 4. Each tracker must commit a write, and all trackers and watches must agree with the store.
+ *
+ * This file also passes each change of the store to the judges. When a rule breaks, no further event runs. */
 #include "tests/simulation/world.h"
 
 #include <inttypes.h>
@@ -11,35 +19,37 @@
 #define STORY_US INT64_C(40000000)
 #define SETTLE_US INT64_C(25000000)
 #define PROBE_US INT64_C(6000000)
-#define QUIET_US INT64_C(3000000) /* without a change: then all have heard of the last one */
-#define ACT_US INT64_C(400000)    /* between two acts of silos, about */
+#define QUIET_US INT64_C(3000000) /* All trackers and watches know a change after this time. */
+#define ACT_US INT64_C(400000)    /* The mean time between two random writes of silos. */
 
-/* Some stories are slow, because trackers count finds for 10 minutes before they call a version retirable. */
+/* One plain story in SLOW_SEEDS lasts longer, because trackers call a version retirable only after nobody has asked for
+ * it for 10 minutes. */
 #define SLOW_SEEDS 50u
 #define SLOW_TIME_SCALE 26u
 
-/* A release has faults for the first time. It must end within the second time. An operator gives up a bad one after the third. */
+/* In a story of a release, faults happen for RELEASE_US. The release must then end within RELEASE_END_US. If a bad
+ * rollout is still open GIVE_UP_US after the faults, the operator rolls it back. */
 #define RELEASE_US INT64_C(120000000)
 #define RELEASE_END_US INT64_C(400000000)
 #define GIVE_UP_US INT64_C(150000000)
 
-/* The same for services. If the store has lost the policy, a rollout has the built-in steps, which take 8 minutes. */
+/* In a story of services, faults happen for SERVICES_US. The releases must then end within SERVICES_END_US. That limit
+ * is long, because the default steps take 8 minutes, and they apply if the store has lost the policy. */
 #define SERVICES_US INT64_C(180000000)
 #define SERVICES_END_US INT64_C(900000000)
 #define GONE_US INT64_C(20000000)
 
-/* A story with callers has faults for as long as one with services. It ends before trackers forget a find, which takes
- * 10 minutes. */
+/* The length of a story of --callers. It is less than the 10 minutes for which trackers remember a query. */
 #define CALLERS_US INT64_C(300000000)
 #define CALLERS_TURN_US INT64_C(250000)
 
-#define FAULT_FREE_SEEDS 8u  /* one of so many stories with homes has no faults */
-#define AUTOMATIC_SEEDS 3u   /* one of so many releases has its steps in the policy */
-#define UNREACHABLE_SEEDS 3u /* one of so many stories of services has senders and unreachable builds */
+#define FAULT_FREE_SEEDS 8u  /* One in this many stories with homes has no faults. */
+#define AUTOMATIC_SEEDS 3u   /* One in this many releases starts its rollout automatically. */
+#define UNREACHABLE_SEEDS 3u /* One in this many stories of services has unreachable builds. */
 
 enum { ETAG_FIELD = 20 };
 
-/* ---- what everybody asks the world ---- */
+/* ---- helpers for all participants ---- */
 
 int64_t world_delay_us(struct world *world, unsigned tracker)
 {
@@ -110,6 +120,7 @@ void world_etag(struct world *world, const struct image *image, char etag[POSITI
     etag[0] = '\0';
     qvt_slice rest = image == NULL ? qvt_slice_make(NULL, 0) : image_value(image);
     struct wire_field field;
+
     while (wire_next(&rest, &field)) {
         if (field.number == ETAG_FIELD && field.bytes.len < POSITION_TEXT_MAX) {
             memcpy(etag, field.bytes.data, field.bytes.len);
@@ -133,7 +144,7 @@ uint64_t world_request_number(qvt_slice request_id)
     return number;
 }
 
-/* ---- the store's ear ---- */
+/* ---- callbacks of the store ---- */
 
 static void on_changed(void *data)
 {
@@ -155,15 +166,18 @@ static bool on_append(void *data, struct change *change)
     if (world->has_homes) {
         homes_judge_append(&world->homes, change);
     }
+
     if (world->has_release) {
         release_judge_append(&world->releases, change);
         decision_judge_append(&world->decisions, change);
         auto_rollout_judge_append(&world->auto_rollouts, change);
     }
+
     if (world->has_services) {
         service_judge_append(&world->services, change);
         decision_judge_append_services(&world->decisions, change);
     }
+
     if (world->has_version_callers) {
         need_judge_append(&world->needs, change);
     }
@@ -183,7 +197,7 @@ static void on_new_store_id(void *data)
     world->is_loss_unnoticed = false;
 }
 
-/* ---- the story ---- */
+/* ---- setting up and running a story ---- */
 
 static void set_limits(struct world *world)
 {
@@ -202,6 +216,7 @@ static void set_network(struct world *world)
     for (unsigned i = 0; i < WORLD_TRACKERS; i++) {
         world->delay_us[i] = delay_us;
     }
+
     if (dice_per_mille(&world->dice, 400)) {
         world->delay_us[0] += 2000;
     }
@@ -218,15 +233,19 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->has_retrying_callers = world->has_services && seed % UNREACHABLE_SEEDS == 0;
     world->has_version_callers = story == STORY_CALLERS;
     world->has_teams = world->has_services || world->has_version_callers;
+
     world->needs.world = world->reach.world = world;
     world->releases.world = world->decisions.world = world->auto_rollouts.world = world->services.world = world;
+
     dice_init(&world->dice, seed);
     dice_init(&world->fault_dice, entropy_u64(&world->dice.entropy));
     dice_init(&world->tokens, ~seed);
+
     log_judge_init(&world->log_judge, world);
     upgrade_judge_init(&world->upgrades, world);
     world->time_scale = seed % SLOW_SEEDS == 0 && story == STORY_PLAIN ? SLOW_TIME_SCALE : 1;
     world->timeline.now_us = world->begin_us = BEGIN_US;
+
     store_model_init(&world->store);
     world->store.on_changed = on_changed;
     world->store.on_append = on_append;
@@ -235,10 +254,12 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->store.data = world;
     world->store.clock_offset_us = dice_between(&world->dice, -3000000, 3000000);
     world->store.lag_us = dice_between(&world->dice, 100, 200000);
+
     set_limits(world);
     set_network(world);
     world->loses_data = dice_per_mille(&world->dice, 300);
     world->deletes = seed % 4 == 0;
+
     world->tracker_count = 1 + dice_roll(&world->dice, WORLD_TRACKERS);
     world->silo_count = 2 + dice_roll(&world->dice, WORLD_SILOS - 1);
     world->watch_count = 1 + dice_roll(&world->dice, WORLD_WATCHES);
@@ -248,34 +269,39 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->cache_ttl_ms = dice_per_mille(&world->dice, 500) ? 10000 : 3000;
 }
 
-/* In a peaceful story only operators act, so no message may get lost. */
+/* Sets up a story with homes. If the story has no faults, the judge requires that no actor's message is lost. */
 static void plan_homes(struct world *world, bool is_fault_free)
 {
     world->limits.home_lease_ms = 3000;
     world->limits.move_overdue_us = 4000000;
     world->limits.moves_from = world->limits.moves_to = dice_per_mille(&world->dice, 300) ? 128 : HOME_SLOTS;
+
     world->silo_count = world->watch_count = 2 + dice_roll(&world->dice, WORLD_WATCHES - 1);
     world->operator_count = WORLD_OPERATORS;
     world->admin_count = 1;
     world->caching_caller_count = 0;
+
     world->loses_data = dice_per_mille(&world->dice, 500);
     world->deletes &= !is_fault_free;
-    world->store.lag_us *= 10; /* so that a fail-over loses whole moves */
+    world->store.lag_us *= 10; /* With a longer lag, a fail-over can lose a whole move of a slot. */
     world->homes.may_lose_messages = !is_fault_free;
     homes_judge_init(&world->homes, world);
 }
 
-/* The admin rests until the end, because its policies would change what a step needs. */
+/* Sets up a story whose silos run in pods. The admin stays idle until the final check, because its random policies
+ * would change the conditions of the rollout's steps. */
 static void plan_pods(struct world *world)
 {
     world->limits.lease_default_ms = dice_per_mille(&world->dice, 500) ? 3000 : 6000;
     world->silo_count = world->operator_count = world->caching_caller_count = 0;
     world->admin_count = world->watch_count = 1;
     world->quiet_until_us = INT64_MAX;
+
     world->loses_data = dice_per_mille(&world->dice, 600);
     world->deletes = false;
     if (dice_per_mille(&world->dice, 700)) {
-        world->store.lag_us = dice_between(&world->dice, 3000000, 12000000); /* so that a fail-over loses decisions */
+        /* With such a long lag, a fail-over can lose an operator's decisions. */
+        world->store.lag_us = dice_between(&world->dice, 3000000, 12000000);
     }
     world->time_scale = 2;
 }
@@ -286,21 +312,26 @@ static void start_participants(struct world *world)
         tracker_init(&world->trackers[i], world, i);
         tracker_start(&world->trackers[i]);
     }
+
     for (unsigned i = 0; !world->has_homes && i < world->silo_count; i++) {
         silo_init(&world->silos[i], world, i);
     }
+
     for (unsigned i = 0; i < world->watch_count; i++) {
         watch_client_init(&world->watches[i], world, i);
         if (world->has_homes) {
             homed_silo_init(&world->homed_silos[i], world, i);
         }
     }
+
     for (unsigned i = 0; i < world->admin_count; i++) {
         policy_admin_init(&world->admins[i], world);
     }
+
     for (unsigned i = 0; i < world->operator_count; i++) {
         upgrade_operator_init(&world->operators[i], world);
     }
+
     for (unsigned i = 0; i < world->caching_caller_count; i++) {
         caching_caller_init(&world->caching_callers[i], world, i);
     }
@@ -312,7 +343,7 @@ static void run_until(struct world *world, int64_t until_us)
     while (world->broken[0] == '\0' && timeline_step(&world->timeline, until_us)) {}
 }
 
-/* Silos act on their own account all along. */
+/* Runs the timeline, and lets a random silo send a write at random intervals. */
 static void run_with_silo_writes(struct world *world, int64_t until_us)
 {
     while (world->broken[0] == '\0' && world->timeline.now_us < until_us) {
@@ -321,7 +352,7 @@ static void run_with_silo_writes(struct world *world, int64_t until_us)
     }
 }
 
-/* Rule: no replica is starved. */
+/* Rule: after the faults, every tracker can commit a write. */
 static void check_trackers_commit(struct world *world)
 {
     world->is_ending = true;
@@ -336,6 +367,7 @@ static void check_end(struct world *world)
     if (world->has_homes) {
         homes_judge_end(&world->homes);
     }
+
     log_judge_end(&world->log_judge);
     for (unsigned i = 0; i < world->tracker_count; i++) {
         if (!position_equal(&world->trackers[i].head, &world->store.primary.head)) {
@@ -343,6 +375,7 @@ static void check_end(struct world *world)
                          world->trackers[i].head.revision);
         }
     }
+
     for (unsigned i = 0; i < world->watch_count; i++) {
         watch_client_check_view(&world->watches[i]);
     }
@@ -353,12 +386,15 @@ static void deinit_world(struct world *world)
     for (unsigned i = 0; world->has_homes && i < world->silo_count; i++) {
         homed_silo_kill(&world->homed_silos[i], 0);
     }
+
     for (unsigned i = 0; i < world->tracker_count; i++) {
         tracker_deinit(&world->trackers[i]);
     }
+
     for (unsigned i = 0; i < world->watch_count; i++) {
         watch_client_deinit(&world->watches[i]);
     }
+
     timeline_deinit(&world->timeline);
     store_model_deinit(&world->store);
 }
@@ -370,6 +406,7 @@ static void run_homes_story(struct world *world, bool is_fault_free)
     if (is_fault_free) {
         faults_end(&world->faults);
     }
+
     run_until(world, world->begin_us + STORY_US);
     faults_end(&world->faults);
     world->is_ending = true;
@@ -382,14 +419,17 @@ static void run_release_story(struct world *world, bool is_automatic)
     plan_pods(world);
     release_init(&world->release, world, is_automatic);
     start_participants(world);
+
     run_until(world, world->begin_us + RELEASE_US);
     faults_end(&world->faults);
+
     const int64_t faults_ended_us = world->timeline.now_us;
     do {
         releaser->gives_up = world->timeline.now_us >= faults_ended_us + GIVE_UP_US;
         run_until(world, world->timeline.now_us + SETTLE_US);
     } while (world->broken[0] == '\0' && !release_operator_is_done(releaser) && !world->release.is_unguarded &&
              world->timeline.now_us < faults_ended_us + RELEASE_END_US);
+
     release_judge_end(&world->releases);
     release_end(&world->release);
 }
@@ -424,7 +464,7 @@ static void run_services_story(struct world *world)
     faults_end(&world->faults);
     finish_releases(world);
 
-    /* No fault can excuse the trackers in this last release. */
+    /* This last release runs without faults, so the judge's exceptions for faults do not apply. */
     if (world->has_retrying_callers) {
         team_deploy_bad_build(&teams[dice_roll(&world->dice, TEAMS)]);
         finish_releases(world);
@@ -484,10 +524,12 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
         faults_end(&world->faults);
         run_with_silo_writes(world, world->timeline.now_us + SETTLE_US * world->time_scale);
     }
+
     check_trackers_commit(world);
     for (int i = 0; i < 20 && world->timeline.now_us - world->log_judge.appended_us < QUIET_US; i++) {
         run_until(world, world->log_judge.appended_us + QUIET_US);
     }
+
     if (world->broken[0] == '\0') {
         check_end(world);
     }

@@ -1,5 +1,6 @@
-/* A whole cluster in one process on virtual time, from one seed: the shared store, its replicas, silos, admins and
- * watchers, the network between them, and what goes wrong (tests/simulation/README.md). */
+/* The world holds all state of one simulated scenario, which is called a story. It contains the store, the trackers,
+ * their clients, and the judges that check the rules. Everything runs in one thread on virtual time, and one random
+ * seed decides all that happens. README.md has a map of the files. */
 #ifndef QVT_TESTS_SIMULATION_WORLD_H
 #define QVT_TESTS_SIMULATION_WORLD_H
 
@@ -31,14 +32,20 @@
 #define WORLD_OPERATORS 2u
 #define WORLD_CACHING_CALLERS 3u
 
+/* The kinds of stories. Each kind but the first has a flag on the command line. */
 enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE, STORY_SERVICES, STORY_CALLERS };
 
 struct world {
     struct timeline timeline;
-    struct dice dice;       /* chance and mischance */
-    struct dice fault_dice; /* the same faults then come at the same times, whatever the trackers do */
-    struct dice tokens;     /* what the system under test draws */
+    struct dice dice; /* Random numbers for the clients and the network. */
+
+    /* Faults have their own generator, so that a change of the trackers' code does not shift the faults of a seed. */
+    struct dice fault_dice;
+
+    struct dice tokens; /* Random numbers for the trackers' own code. */
     struct store_model store;
+
+    /* The judges, which check the rules. */
     struct log_judge log_judge;
     struct upgrade_judge upgrades;
     struct homes_judge homes;
@@ -48,6 +55,7 @@ struct world {
     struct service_judge services;
     struct reach_judge reach;
     struct need_judge needs;
+
     struct cluster_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
@@ -55,9 +63,11 @@ struct world {
     unsigned admin_count;
     unsigned operator_count;
     unsigned caching_caller_count;
+
+    /* The participants. Each kind of story uses only some of them. */
     struct tracker trackers[WORLD_TRACKERS];
     struct silo silos[WORLD_SILOS];
-    struct homed_silo homed_silos[WORLD_WATCHES]; /* each has the follower of its index */
+    struct homed_silo homed_silos[WORLD_WATCHES]; /* homed_silos[i] gets its records from watches[i]. */
     struct watch_client watches[WORLD_WATCHES];
     struct policy_admin admins[WORLD_ADMINS];
     struct upgrade_operator operators[WORLD_OPERATORS];
@@ -68,57 +78,64 @@ struct world {
     struct version_callers version_callers;
     struct retrying_callers retrying_callers;
     struct faults faults;
+
     int64_t begin_us;
-    int64_t quiet_until_us;           /* silos and admins rest before */
-    int64_t delay_us[WORLD_TRACKERS]; /* usual one-way delays of each replica */
-    uint32_t loss_per_mille;
-    uint32_t cache_ttl_ms; /* how long callers may keep an answer */
-    unsigned newest_minor; /* silos may offer 1.0.0 to 1.NEWEST.0 */
-    uint32_t time_scale;   /* how many times longer the story lasts; everybody takes as much more time */
-    uint64_t requests;
-    bool has_homes;            /* the story has homed_silos instead of silos */
-    bool has_release;          /* it has the pods of a deployment instead of silos */
-    bool has_teams;            /* it has the pods of two teams instead of silos */
-    bool has_services;         /* their services share an actor type, and the story is about their builds */
-    bool has_retrying_callers; /* senders make the calls of these services, and bad builds are unreachable */
-    bool has_version_callers;  /* callers ask their services for versions */
-    bool loses_data;           /* the store fails over and is emptied */
-    bool deletes;              /* admins delete the cluster */
-    bool faults_are_over;      /* nothing goes wrong any more */
-    bool is_loss_unnoticed;    /* a fail-over lost changes, and the store still has its id */
-    bool is_ending;            /* and admins begin nothing any more */
+    int64_t quiet_until_us;           /* Admins and operators begin no request before this time. */
+    int64_t delay_us[WORLD_TRACKERS]; /* The typical one-way network delay of each tracker. */
+    uint32_t loss_per_mille;          /* The network loses this many of 1,000 messages. */
+    uint32_t cache_ttl_ms;            /* How long callers may cache an answer. */
+    unsigned newest_minor;            /* The highest minor version that silos may offer so far. */
+    uint32_t time_scale;              /* Multiplies the length of a plain story, and the pauses between actions. */
+    uint64_t requests;                /* How many request ids have been given out. */
+
+    bool has_homes;            /* The story uses `homed_silos` instead of `silos`. */
+    bool has_release;          /* The story uses the pods of `release` instead of `silos`. */
+    bool has_teams;            /* The story uses the pods of `teams` instead of `silos`. */
+    bool has_services;         /* The teams' services share an actor type, and service_judge checks them. */
+    bool has_retrying_callers; /* The story uses `retrying_callers`, and its bad builds are unreachable. */
+    bool has_version_callers;  /* The story uses `version_callers` and `teardowns`. */
+
+    bool loses_data;        /* Faults may fail the store over, or empty it. */
+    bool deletes;           /* Admins may delete the cluster. */
+    bool faults_are_over;   /* faults_end has been called. */
+    bool is_loss_unnoticed; /* A fail-over has lost changes, and no tracker has changed the store id yet. */
+    bool is_ending;         /* Admins, operators and caching callers begin no more requests. */
     bool tracing;
-    char broken[512]; /* the first rule that did not hold; "": none */
+    char broken[512]; /* Describes the first broken rule. It is empty while all rules hold. */
 };
 
-/* Runs the whole story of the seed. The world may be anywhere; it is large. */
+/* Initializes *world, runs the seed's story, and frees what the story has allocated. Afterwards, world->broken says
+ * whether a rule was broken. The struct is too large for the stack. */
 void world_run(struct world *world, uint64_t seed, enum story story, bool tracing);
 
-/* The id of any silo. */
+/* Writes the id of a random silo to `out`. Do not call it in a story with pods, where silo_count is 0. */
 void world_pick_silo(struct world *world, char out[16]);
 
+/* Returns a random tracker, which may be down. */
 struct tracker *world_any_tracker(struct world *world);
 
-/* A one-way delay now, of a message to or from the replica. */
+/* Returns a random delay for one message to or from the tracker with this index. */
 int64_t world_delay_us(struct world *world, unsigned tracker);
 
-/* Whether the message at hand is lost. */
+/* Decides at random whether the network loses one message. */
 bool world_loses_message(struct world *world);
 
-/* A rule does not hold: the run ends. */
+/* Reports a broken rule, which ends the story after the current event. Only the first report is kept. */
 void world_broken(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Prints a line with the virtual time, if the program runs with --trace. */
 void world_trace(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* A replica's process is about to be gone: whoever is connected to it loses the connection. */
+/* Disconnects the tracker's watches and informs upgrade_judge. Call it before the tracker's process ends. */
 void world_tracker_gone(struct world *world, struct tracker *tracker);
 
-/* The etag of a record's image; "" for none. */
+/* Copies the record's etag to `etag`. Writes "" if `image` is NULL or has no etag. */
 void world_etag(struct world *world, const struct image *image, char etag[POSITION_TEXT_MAX]);
 
-/* A request_id that nobody used yet. */
+/* Writes a new, unique request id to `out`. */
 void world_request_id(struct world *world, char out[24]);
 
-/* The number of such an id, from 1; 0: it is another, such as a tracker's own. */
+/* Returns the number in an id from world_request_id, counted from 1. Returns 0 for any other id. */
 uint64_t world_request_number(qvt_slice request_id);
 
 #endif
