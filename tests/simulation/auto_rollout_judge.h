@@ -14,9 +14,11 @@ struct auto_rollout_judge {
     bool was_frozen[MINORS];
 
     bool has_new_process[MINORS]; /* A process of the version has registered since its rollout last changed. */
-    int64_t
-        /* When the proven version last had too few silos for all actors; 0: the shares have followed since. */
-        short_us;
+
+    /* When the proven version last had too few silos for all actors. It is reset to 0 when trackers have had the
+     * time to correct the shares. */
+    int64_t short_us;
+
     bool was_short;    /* The proven version has had too few silos while a newer version was the target. */
     uint64_t started;  /* How many rollouts trackers have started by themselves. */
     uint64_t replaced; /* How many rollouts were replaced by a later one. */

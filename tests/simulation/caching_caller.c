@@ -59,8 +59,7 @@ static void send_find(struct caching_caller *caller)
 
 static void run_next(struct event *event)
 {
-    struct caching_caller *caller =
-        (struct caching_caller *)(void *)((char *)event - offsetof(struct caching_caller, next));
+    struct caching_caller *caller = LIST_ENTRY(event, struct caching_caller, next);
     if (caller->world->is_ending || now(caller) >= caller->stops_us) {
         return;
     }

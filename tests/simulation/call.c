@@ -475,7 +475,7 @@ static void finish_call(struct call *call, bool answered)
 
 static void run_timeout(struct event *event)
 {
-    struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, timeout));
+    struct call *call = LIST_ENTRY(event, struct call, timeout);
     finish_call(call, false);
     free_if_unused(call);
 }
@@ -517,7 +517,7 @@ static void arrive_at_tracker(struct call *call)
 
 static void run_travel(struct event *event)
 {
-    struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, travel));
+    struct call *call = LIST_ENTRY(event, struct call, travel);
     if (call->stage == STAGE_TO_TRACKER) {
         arrive_at_tracker(call);
         return;
@@ -570,7 +570,7 @@ static void *alloc(qvt_rpc_unary *unary, size_t size)
 
 static void drop_travel(struct event *event)
 {
-    struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, travel));
+    struct call *call = LIST_ENTRY(event, struct call, travel);
     call->is_in_flight = false;
     call->waited_for = false;
     free_call(call);
@@ -578,7 +578,7 @@ static void drop_travel(struct event *event)
 
 static void drop_timeout(struct event *event)
 {
-    struct call *call = (struct call *)(void *)((char *)event - offsetof(struct call, timeout));
+    struct call *call = LIST_ENTRY(event, struct call, timeout);
     call->waited_for = false;
     free_if_unused(call);
 }

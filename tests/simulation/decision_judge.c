@@ -83,10 +83,11 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     struct mirror_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
-        (silo.operator_scheduling == SCHEDULING_CORDONED ? add_decision : remove_decision)(judge, DECISION_CORDON,
-                                                                                           silo.id);
-        /* An uncordon also cancels a drain. */
-        if (silo.operator_scheduling != SCHEDULING_CORDONED) {
+        if (silo.operator_scheduling == SCHEDULING_CORDONED) {
+            add_decision(judge, DECISION_CORDON, silo.id);
+        } else {
+            /* An uncordon also cancels a drain. */
+            remove_decision(judge, DECISION_CORDON, silo.id);
             remove_decision(judge, DECISION_DRAIN, silo.id);
         }
     } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {

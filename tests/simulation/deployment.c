@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_TIMEOUT_US = 900000, PROBE_EVERY_US = 2000000, REFUSALS_TO_FAIL = 3, REPLICAS_MIN = 4 };
@@ -283,9 +284,8 @@ static void run_autoscaler(struct deployment *deployment)
     const unsigned asked = (unsigned)dice_between(dice, before - before / 3, before + before / 3);
     const unsigned newer = count_pods(deployment, version_bit(NEW_MINOR)).all,
                    older = count_pods(deployment, version_bit(OLD_MINOR)).all;
-    deployment->replicas = asked < REPLICAS_MIN               ? REPLICAS_MIN
-                           : asked > deployment->replicas_max ? deployment->replicas_max
-                                                              : asked;
+
+    deployment->replicas = max_u32(REPLICAS_MIN, min_u32(asked, deployment->replicas_max));
     deployment->scaled_us = now(deployment);
     deployment->scales_us = now(deployment) + dice_between(dice, 10000000, 40000000);
     world_trace(deployment->world, "the autoscaler wants %u pods", deployment->replicas);

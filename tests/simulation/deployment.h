@@ -39,9 +39,10 @@ struct deployment {
     unsigned max_unavailable;
     unsigned created;
     uint32_t ttl_ms;
-    bool
-        /* Its pods are plain processes, and only deployment_stop_image ends those of another image. */
-        keeps_other_images;
+
+    /* Models plain processes without Kubernetes: old images run until deployment_stop_image ends them. */
+    bool keeps_other_images;
+
     bool is_harmed;    /* Faults may hit the pods. */
     int64_t scaled_us; /* When the autoscaler last acted. */
     int64_t scales_us; /* When the autoscaler acts next, or INT64_MAX if there is no autoscaler. */

@@ -43,25 +43,30 @@ static void heal_network(struct world *world)
 
 static void run_heal(struct event *event)
 {
-    struct faults *faults = (struct faults *)(void *)((char *)event - offsetof(struct faults, heal));
+    struct faults *faults = LIST_ENTRY(event, struct faults, heal);
     world_trace(faults->world, "the network is whole again");
     heal_network(faults->world);
 }
 
-static void cut(struct faults *faults, bool all)
+static void schedule_healing(struct world *world)
 {
-    struct world *world = faults->world;
-    if (all) {
-        world_trace(world, "the store is out of reach");
-        world->store.up = false;
-    } else {
-        struct tracker *tracker = any_tracker(world);
-        world_trace(world, "%s is cut from the store", tracker->name);
-        tracker->link.cut = true;
-    }
-
-    timeline_set(&world->timeline, &faults->heal,
+    timeline_set(&world->timeline, &world->faults.heal,
                  world->timeline.now_us + dice_between(&world->fault_dice, 50000, 9000000));
+}
+
+static void cut_all_from_store(struct world *world)
+{
+    world_trace(world, "the store is out of reach");
+    world->store.up = false;
+    schedule_healing(world);
+}
+
+static void cut_tracker_from_store(struct world *world)
+{
+    struct tracker *tracker = any_tracker(world);
+    world_trace(world, "%s is cut from the store", tracker->name);
+    tracker->link.cut = true;
+    schedule_healing(world);
 }
 
 /* Steps the store's clock back or forward. A forward step exceeds STORE_MODEL_TICK_GAP_US, because the store cannot
@@ -122,9 +127,8 @@ static void maybe_kill_tracker(struct world *world)
     }
 }
 
-static void harm_store(struct faults *faults)
+static void harm_store(struct world *world)
 {
-    struct world *world = faults->world;
     uint32_t roll = dice_roll(&world->fault_dice, 10);
     if (world->loses_data && roll < 3) {
         maybe_kill_tracker(world);
@@ -133,18 +137,17 @@ static void harm_store(struct faults *faults)
         maybe_kill_tracker(world);
         empty_store(world);
     } else {
-        cut(faults, true);
+        cut_all_from_store(world);
     }
 }
 
-static void harm_tracker(struct faults *faults)
+static void harm_tracker(struct world *world)
 {
-    struct world *world = faults->world;
     struct tracker *tracker = any_tracker(world);
     switch (dice_roll(&world->fault_dice, 4)) {
     case 0: tracker_kill(tracker, dice_between(&world->fault_dice, 10000, 5000000)); break;
     case 1: tracker_stop(tracker, world->timeline.now_us + dice_between(&world->fault_dice, 10000, 12000000)); break;
-    default: cut(faults, false); break;
+    default: cut_tracker_from_store(world); break;
     }
 }
 
@@ -187,27 +190,48 @@ static void harm_client(struct world *world)
     }
 }
 
+static void fail_over_or_step_clock(struct world *world)
+{
+    if ((world->has_homes || world->has_release || world->has_teams) && world->loses_data) {
+        maybe_kill_tracker(world);
+        fail_over(world);
+    } else {
+        step_clock(world);
+    }
+}
+
+/* The probability of a row is its weight divided by the sum of all weights. */
+static const struct fault_kind {
+    uint32_t weight;
+    void (*inject)(struct world *world);
+} FAULT_KINDS[] = {
+    {.weight = 1, .inject = harm_store},              /* The store fails over, is emptied, or is unreachable. */
+    {.weight = 1, .inject = fail_over_or_step_clock}, /* The store fails over, or its clock steps. */
+    {.weight = 3, .inject = harm_tracker},            /* A tracker is killed, suspended, or cut off from the store. */
+    {.weight = 3, .inject = harm_silo},               /* A silo is killed, suspended, or cut off from other silos. */
+    {.weight = 4, .inject = harm_client},             /* A watch breaks or stalls, or a caller is cut off. */
+};
+
+static const struct fault_kind *pick_fault_kind(struct world *world)
+{
+    uint32_t total_weight = 0;
+    for (size_t i = 0; i < sizeof FAULT_KINDS / sizeof FAULT_KINDS[0]; i++) {
+        total_weight += FAULT_KINDS[i].weight;
+    }
+
+    uint32_t roll = dice_roll(&world->fault_dice, total_weight);
+    const struct fault_kind *kind = FAULT_KINDS;
+    while (roll >= kind->weight) {
+        roll -= kind->weight;
+        kind++;
+    }
+    return kind;
+}
+
 static void run_next_fault(struct event *event)
 {
-    struct faults *faults = (struct faults *)(void *)((char *)event - offsetof(struct faults, next));
-    struct world *world = faults->world;
-    switch (dice_roll(&world->fault_dice, 12)) {
-    case 0: harm_store(faults); break;
-    case 1:
-        if ((world->has_homes || world->has_release || world->has_teams) && world->loses_data) {
-            maybe_kill_tracker(world);
-            fail_over(world);
-        }
-        step_clock(world);
-        break;
-    case 2:
-    case 3:
-    case 4: harm_tracker(faults); break;
-    case 5:
-    case 6:
-    case 7: harm_silo(world); break;
-    default: harm_client(world); break;
-    }
+    struct faults *faults = LIST_ENTRY(event, struct faults, next);
+    pick_fault_kind(faults->world)->inject(faults->world);
     schedule_next_fault(faults);
 }
 

@@ -295,11 +295,18 @@ static void run_next_call(struct event *event)
         start_process(silo);
     }
 
-    enum call_kind kind = silo->is_leaving ? CALL_UNREGISTER : silo->is_registered ? CALL_HEARTBEAT : CALL_REGISTER;
+    enum call_kind kind = CALL_REGISTER;
+    if (silo->is_leaving) {
+        kind = CALL_UNREGISTER;
+    } else if (silo->is_registered) {
+        kind = CALL_HEARTBEAT;
+    }
+
     if (kind == CALL_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
         qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &encoded);
-        if (status == QVT_OK && silo->process % 2 == 0) { /* Every other process has a lock file. */
+        /* Every second process has a lock file, which proves that its predecessor has ended. */
+        if (status == QVT_OK && silo->process % 2 == 0) {
             status = wire_put_bytes(&encoded, REQUEST_ENDED_INSTANCES,
                                     qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
         }

@@ -150,7 +150,7 @@ static void check_condition(struct log_judge *judge, const struct change *change
         qvt_slice key = is_put ? image_key(change->puts[0]) : change->deletes[0].key;
 
         char etag[POSITION_TEXT_MAX] = "";
-        world_etag(judge->world, store_model_record(&judge->world->store, kind, key), etag);
+        world_etag(store_model_record(&judge->world->store, kind, key), etag);
         if (strcmp(etag, condition->if_match) != 0) {
             BROKEN(judge, "a write with if_match %s was made over %s", condition->if_match, etag);
         }
@@ -351,7 +351,7 @@ static void check_refusal(struct log_judge *judge, const struct call_args *args,
         return;
     }
 
-    world_etag(judge->world, at_send->record, etag);
+    world_etag(at_send->record, etag);
     if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, args->if_match) == 0) {
         BROKEN(judge, "if_match %s of %s is refused, and was right all the time", args->if_match, args->key);
     }
@@ -419,7 +419,7 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
     if (at_send->record != NULL && is_current && is_record_unchanged(judge, at_send) &&
         find_lost(judge, &reply->position) == NULL &&
         reply->position.revision >= image_origin(at_send->record).revision) {
-        world_etag(judge->world, at_send->record, etag);
+        world_etag(at_send->record, etag);
         if (strcmp(etag, reply->etag) != 0) {
             BROKEN(judge, "a read of %s at revision %" PRIu64 " shows %s instead of %s", args->key,
                    reply->position.revision, reply->etag, etag);

@@ -57,7 +57,6 @@ static void on_end(void *data, const struct call_args *args, const struct reply 
     }
 
     if (reply->status == QVT_OK) {
-        admin->answered++;
         note_position(admin, &reply->position);
         memcpy(admin->etags[record], reply->etag, sizeof reply->etag);
     } else if (strcmp(reply->reason, "HISTORY_LOST") == 0) {
@@ -104,7 +103,7 @@ static void choose_request(struct policy_admin *admin)
 
 static void run_next(struct event *event)
 {
-    struct policy_admin *admin = (struct policy_admin *)(void *)((char *)event - offsetof(struct policy_admin, next));
+    struct policy_admin *admin = LIST_ENTRY(event, struct policy_admin, next);
     if (admin->args.key[0] == '?') {
         if (admin->world->is_ending) {
             return;

@@ -13,7 +13,6 @@ struct policy_admin {
     struct position seen;             /* The newest position that any answer has shown. */
     char etags[2][POSITION_TEXT_MAX]; /* The last known etags of the default policy and of type A's policy. */
     int64_t gives_up_us;
-    unsigned answered; /* Calls that were answered OK. */
     struct event next;
 };
 

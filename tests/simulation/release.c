@@ -65,9 +65,10 @@ static double given_share(const struct release *release, unsigned minor)
 
     format_version(version, minor);
     const double target = state->basis_points / 10000.0;
-    return strcmp(state->current_version, version) == 0  ? 1 - target
-           : strcmp(state->target_version, version) == 0 ? target
-                                                         : 0;
+    if (strcmp(state->current_version, version) == 0) {
+        return 1 - target;
+    }
+    return strcmp(state->target_version, version) == 0 ? target : 0;
 }
 
 /* If a version has no pod, the others get its actors. */
@@ -161,7 +162,7 @@ static void schedule_flaw(struct release *release)
 
 static void run_turn(struct event *event)
 {
-    struct release *release = (struct release *)(void *)((char *)event - offsetof(struct release, turn));
+    struct release *release = LIST_ENTRY(event, struct release, turn);
     schedule_flaw(release);
     for (unsigned minor = 0; minor < MINORS; minor++) {
         run_version(release, minor);

@@ -171,7 +171,12 @@ void release_operator_turn(struct release_operator *releaser)
     }
 
     releaser->next_action_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
-    (release->is_automatic ? release_by_image : release_by_start)(releaser);
+
+    if (release->is_automatic) {
+        release_by_image(releaser);
+    } else {
+        release_by_start(releaser);
+    }
     set_image(releaser);
 
     if (rollout == NULL || releaser->call != NULL) {

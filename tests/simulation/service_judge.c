@@ -364,10 +364,14 @@ static enum trust trust_of(const service_message *service, const build_message *
                           : build->_standby_silos_case != 0 && running <= build->standby_silos) {
         return STANDBY;
     }
-    return build->absolute                ? ABSOLUTE
-           : standing == STANDING_PROVEN  ? PROVEN
-           : standing == STANDING_UNTRIED ? UNTRIED
-                                          : REJECTED;
+
+    if (build->absolute) {
+        return ABSOLUTE;
+    }
+    if (standing == STANDING_PROVEN) {
+        return PROVEN;
+    }
+    return standing == STANDING_UNTRIED ? UNTRIED : REJECTED;
 }
 
 static uint32_t capacity_of(uint32_t size, uint32_t silos)

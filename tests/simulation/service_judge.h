@@ -8,8 +8,6 @@
 #include "tests/simulation/store_model.h"
 #include "tests/simulation/team.h"
 
-#define TEAMS 2u
-
 /* The silos of one service that may get calls (the eligible silos), at one position of the store. */
 struct roster {
     struct position position;

@@ -57,7 +57,7 @@ bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
  * report waits. */
 static void run_arrival(struct event *event)
 {
-    struct silence_list *list = (struct silence_list *)(void *)((char *)event - offsetof(struct silence_list, arrival));
+    struct silence_list *list = LIST_ENTRY(event, struct silence_list, arrival);
     struct watch_client *watch = list->watch;
     if (watch->watcher == NULL || watch->watch_number != list->report.watch) {
         return;

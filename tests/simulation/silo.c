@@ -141,7 +141,7 @@ static void send_write(struct silo *silo)
 
 static void run_retry(struct event *event)
 {
-    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, retry));
+    struct silo *silo = LIST_ENTRY(event, struct silo, retry);
     if (silo->stopped_until_us > now(silo)) {
         timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
     } else if (silo->state == SILO_DOWN) {
@@ -231,7 +231,7 @@ static void add_report(struct silo *silo, struct call_args *args)
 
 static void run_heartbeat(struct event *event)
 {
-    struct silo *silo = (struct silo *)(void *)((char *)event - offsetof(struct silo, next_heartbeat));
+    struct silo *silo = LIST_ENTRY(event, struct silo, next_heartbeat);
     if (silo->stopped_until_us > now(silo)) {
         timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
         return;

@@ -508,7 +508,7 @@ static void deliver_new_changes(struct link_log *log)
 
 static void run_notification(struct event *event)
 {
-    struct link_log *log = (struct link_log *)(void *)((char *)event - offsetof(struct link_log, notification));
+    struct link_log *log = LIST_ENTRY(event, struct link_log, notification);
     struct store_link *link = log->link;
     if (log->appending || !log->loaded) {
         return;
@@ -545,7 +545,7 @@ static void refresh_lease_ends(struct link_log *log)
 
 static void run_tick(struct event *event)
 {
-    struct link_log *log = (struct link_log *)(void *)((char *)event - offsetof(struct link_log, tick));
+    struct link_log *log = LIST_ENTRY(event, struct link_log, tick);
     struct store_link *link = log->link;
     if (link->stopped_until_us > now(link)) {
         timeline_set(&link->world->timeline, event, link->stopped_until_us);

@@ -22,7 +22,6 @@ struct store_link {
     bool cut;                    /* A partition separates the tracker from the store. */
     bool dead;                   /* The tracker was killed, so each request fails at once. */
     unsigned conflicts;          /* How many appends in a row have had a conflict. */
-    unsigned most_losses;        /* While nothing was wrong: see judge. */
 
     /* The open logs of the cluster. There may be two while the tracker closes one and opens the next. */
     struct list logs;

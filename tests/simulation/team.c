@@ -198,9 +198,15 @@ static void control_build(struct team *team)
     struct dice *dice = &team->world->dice;
     struct call_args args = {.kind = CALL_CONTROL_BUILD, .action = BUILD_ACTION_REJECT + (int)dice_roll(dice, 3)};
     args.is_careful = dice_per_mille(dice, 300);
-    args.minor = args.action == BUILD_ACTION_REJECT                        ? dice_roll(dice, team->builds)
-                 : team->builds < TEAM_BUILDS && dice_per_mille(dice, 400) ? team->builds
-                                                                           : team->deployment.minor;
+
+    if (args.action == BUILD_ACTION_REJECT) {
+        args.minor = dice_roll(dice, team->builds);
+    } else if (team->builds < TEAM_BUILDS && dice_per_mille(dice, 400)) {
+        args.minor = team->builds;
+    } else {
+        args.minor = team->deployment.minor;
+    }
+
     team->asked_to_reject[args.minor] |= args.action == BUILD_ACTION_REJECT;
     team->asked_to_skip[args.minor] |= args.action == BUILD_ACTION_SKIP;
     send_request(team, args);
@@ -379,7 +385,7 @@ static bool may_need_operator(const struct team *team, const rollout_message *ro
 
 static void run_turn(struct event *event)
 {
-    struct team *team = (struct team *)(void *)((char *)event - offsetof(struct team, turn));
+    struct team *team = LIST_ENTRY(event, struct team, turn);
     const rollout_message *rollout = team_rollout(team);
     if (rollout != NULL) {
         team->shows_flaw[target_of(rollout)] |= rollout->step >= team->flawed_steps[target_of(rollout)];

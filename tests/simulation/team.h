@@ -11,6 +11,9 @@
 /* The most builds that a team can make. Build 0 runs at the start. A pod has its build's number in silo.minor. */
 #define TEAM_BUILDS 26u
 
+/* Stories of --services and --callers have this many teams. */
+#define TEAMS 2u
+
 /* In flawed_steps and unreachable_steps, this value marks a build that never gets the flaw. */
 #define TEAM_NEVER UINT32_MAX
 

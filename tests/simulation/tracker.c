@@ -51,7 +51,7 @@ static void run_event_loop(struct tracker *tracker)
 
 static void run_turn(struct event *event)
 {
-    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, turn));
+    struct tracker *tracker = LIST_ENTRY(event, struct tracker, turn);
     if (!postpone_if_stopped(tracker, event)) {
         run_event_loop(tracker);
     }
@@ -59,7 +59,7 @@ static void run_turn(struct event *event)
 
 static void run_deadline(struct event *event)
 {
-    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, deadline));
+    struct tracker *tracker = LIST_ENTRY(event, struct tracker, deadline);
     if (!postpone_if_stopped(tracker, event)) {
         run_event_loop(tracker);
     }
@@ -67,7 +67,7 @@ static void run_deadline(struct event *event)
 
 static void run_restart(struct event *event)
 {
-    struct tracker *tracker = (struct tracker *)(void *)((char *)event - offsetof(struct tracker, restart));
+    struct tracker *tracker = LIST_ENTRY(event, struct tracker, restart);
     tracker_start(tracker);
 }
 

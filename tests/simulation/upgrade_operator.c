@@ -115,8 +115,7 @@ static void choose_request(struct upgrade_operator *upgrader)
 
 static void run_next(struct event *event)
 {
-    struct upgrade_operator *upgrader =
-        (struct upgrade_operator *)(void *)((char *)event - offsetof(struct upgrade_operator, next));
+    struct upgrade_operator *upgrader = LIST_ENTRY(event, struct upgrade_operator, next);
     struct world *world = upgrader->world;
     if (!upgrader->has_open_request) {
         if (world->is_ending) {

@@ -96,7 +96,12 @@ static void fill_drain(struct upgrade_request *upgrade, struct call_args *args)
 void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args)
 {
     fill_time(upgrade, args);
-    (args->service == NULL ? format_version : format_build_id)(upgrade->version, args->minor);
+    if (args->service == NULL) {
+        format_version(upgrade->version, args->minor);
+    } else {
+        format_build_id(upgrade->version, args->minor);
+    }
+
     switch (args->kind) {
     case CALL_START_ROLLOUT: fill_start(upgrade, args); break;
     case CALL_CONTROL_ROLLOUT:

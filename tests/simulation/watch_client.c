@@ -134,8 +134,7 @@ void watch_client_stall(struct watch_client *watch, int64_t until_us)
 
 static void run_connect(struct event *event)
 {
-    struct watch_client *watch =
-        (struct watch_client *)(void *)((char *)event - offsetof(struct watch_client, connect));
+    struct watch_client *watch = LIST_ENTRY(event, struct watch_client, connect);
     struct world *world = watch->world;
     struct tracker *tracker = world_any_tracker(world);
     static const struct watch_sink sink = {NULL, is_open, send_message, send_blob, count_queued, on_end, NULL};
@@ -183,7 +182,7 @@ static void schedule_ack(struct watch_client *watch)
 
 static void run_ack(struct event *event)
 {
-    struct watch_client *watch = (struct watch_client *)(void *)((char *)event - offsetof(struct watch_client, ack));
+    struct watch_client *watch = LIST_ENTRY(event, struct watch_client, ack);
     if (!tracker_is_responsive(watch->tracker)) {
         timeline_set(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
         return;
@@ -312,8 +311,7 @@ static void apply_response(struct watch_client *watch, const Quark__Version__V1_
 
 static void run_arrival(struct event *event)
 {
-    struct watch_client *watch =
-        (struct watch_client *)(void *)((char *)event - offsetof(struct watch_client, arrival));
+    struct watch_client *watch = LIST_ENTRY(event, struct watch_client, arrival);
     struct packet *packet = LIST_ENTRY(watch->packets.next, struct packet, link);
     list_remove(&packet->link);
     watch->packet_count--;

@@ -114,9 +114,8 @@ void world_tracker_gone(struct world *world, struct tracker *tracker)
     }
 }
 
-void world_etag(struct world *world, const struct image *image, char etag[POSITION_TEXT_MAX])
+void world_etag(const struct image *image, char etag[POSITION_TEXT_MAX])
 {
-    (void)world;
     etag[0] = '\0';
     qvt_slice rest = image == NULL ? qvt_slice_make(NULL, 0) : image_value(image);
     struct wire_field field;

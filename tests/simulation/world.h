@@ -130,7 +130,7 @@ void world_trace(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
 void world_tracker_gone(struct world *world, struct tracker *tracker);
 
 /* Copies the record's etag to `etag`. Writes "" if `image` is NULL or has no etag. */
-void world_etag(struct world *world, const struct image *image, char etag[POSITION_TEXT_MAX]);
+void world_etag(const struct image *image, char etag[POSITION_TEXT_MAX]);
 
 /* Writes a new, unique request id to `out`. */
 void world_request_id(struct world *world, char out[24]);
