@@ -52,8 +52,8 @@ qvt_script_test(integration_libqvt_fleet_of_20
 qvt_script_test(integration_libqvt_restart
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_restart.py"
     LABELS integration threads)
-qvt_script_test(integration_libqvt_first_hour
-    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_first_hour.py"
+qvt_script_test(integration_libqvt_logs_and_environment
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_logs_and_environment.py"
     LABELS integration threads)
 qvt_script_test(integration_libqvt_symbols
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_symbols.py"

@@ -11,7 +11,7 @@ qvt_script_test(integration_qvtctl COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE
 
 qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
-    slips unregister upgrades text people balance pipelines release guard services going_back problems findings apply settings
+    mistaken_commands unregister upgrades text usability balance pipelines release guard services going_back problems findings apply settings
     run policy_update saved_callers)
 qvtctl_tests(soak FILES advice_obstacles)
 
@@ -38,7 +38,7 @@ qvt_test_cost(integration_qvtctl 70)
 qvt_test_cost(integration_qvtctl_run 70)
 qvt_test_cost(integration_qvtctl_upgrades 70)
 qvt_test_cost(integration_qvtctl_needed_builds_waits 70)
-qvt_test_cost(integration_qvtctl_people 60)
+qvt_test_cost(integration_qvtctl_usability 60)
 qvt_test_cost(integration_qvtctl_homes 30)
 
 # ---- the proxy

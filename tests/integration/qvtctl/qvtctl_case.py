@@ -29,7 +29,7 @@ class QvtctlTestCase(harness.TestCase):
         return err
 
     def finds_none(self, reason, *words):
-        """stderr may have advice, which test_people.py checks."""
+        """stderr may have advice, which test_usability.py checks."""
         self.assertEqual((DONE, f"none: {reason}\n"), qvtctl(*words, server=self.server)[:2])
 
     def run_json(self, *words):

@@ -1,6 +1,6 @@
 """Random stories. A seed chooses a cluster (random_stage.py) and acts (random_acts.py). random_operator.py has the rule.
 
-After each act, the operator types a command that may be a slip (random_slips.py).
+After each act, the operator types a command that may be a slip (random_mistakes.py).
 The seed fixes all choices, but not the timing. The name of a test ends with its seed.
 """
 
@@ -10,7 +10,7 @@ import sys
 from imports import harness
 from random_acts import ACTS
 from random_operator import MISSING_VERSION, Operator
-from random_slips import Slips
+from random_mistakes import Slips
 from random_stage import TYPES, Version
 from stage import ROLLED_BACK
 

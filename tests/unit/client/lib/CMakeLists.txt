@@ -19,7 +19,7 @@ qvt_include_roots(client_virtual_time PRIVATE)
 qvt_apply_warnings(client_virtual_time OFF)
 
 qvt_library(client_fake_tracker SOURCES tracker.c LINK test_support client_answers)
-foreach(test IN ITEMS client async cache demand drain end free lease life overflow pause pool report watch)
+foreach(test IN ITEMS client async cache demand drain concurrent_free free lease life overflow pause pool report watch)
     set(name client_${test}_test)
     string(REPLACE client_client client name ${name})
     qvt_test(${name} SOURCES ${test}_test.c fake_rpc.c LINK client_fake_tracker client_virtual_time)

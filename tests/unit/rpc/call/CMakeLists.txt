@@ -24,14 +24,14 @@ qvt_test(test_rpc_client_server
 
 qvt_test(test_rpc_server SOURCES server_test.c raw_client.c LINK qvt_rpc test_support)
 qvt_test(test_rpc_limits SOURCES limits_test.c raw_client.c LINK qvt_rpc test_support)
-qvt_test(test_rpc_large SOURCES large_test.c raw_client.c LINK qvt_rpc test_support)
+qvt_test(test_rpc_large_messages SOURCES large_messages_test.c raw_client.c LINK qvt_rpc test_support)
 qvt_test(test_rpc_turns SOURCES turns_test.c raw_client.c LINK qvt_rpc test_support)
 qvt_test(test_rpc_flood SOURCES flood_test.c raw_client.c LINK qvt_rpc test_support)
-qvt_test(test_rpc_ending SOURCES ending_test.c raw_client.c LINK qvt_rpc test_support)
+qvt_test(test_rpc_graceful_close SOURCES graceful_close_test.c raw_client.c LINK qvt_rpc test_support)
 qvt_test(test_rpc_linger SOURCES linger_test.c raw_client.c LINK qvt_rpc test_support)
-qvt_test(test_rpc_tend SOURCES tend_test.c raw_client.c LINK qvt_rpc test_support)
+qvt_test(test_rpc_connection_timeouts SOURCES connection_timeouts_test.c raw_client.c LINK qvt_rpc test_support)
 # As on a kernel of 1000 ticks a second.
-qvt_test(test_rpc_tend_coarse SOURCES tend_test.c raw_client.c coarse_clock.c LINK qvt_rpc test_support)
+qvt_test(test_rpc_connection_timeouts_coarse SOURCES connection_timeouts_test.c raw_client.c coarse_clock.c LINK qvt_rpc test_support)
 qvt_test(test_rpc_server_memory SOURCES server_memory_test.c raw_client.c LINK qvt_rpc test_support test_alloc)
 qvt_test(test_rpc_both_memory SOURCES both_memory_test.c LINK qvt_rpc test_support test_alloc)
 qvt_test(test_rpc_tls SOURCES tls_test.c raw_client.c LINK qvt_rpc test_support test_certificates)

@@ -256,7 +256,7 @@ static void client_that_does_not_close_is_disconnected(void)
     stop(&fixture);
 }
 
-SUITE_MAIN("rpc/call/ending", SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
+SUITE_MAIN("rpc/call/graceful_close", SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
            SUITE_CASE(last_answer_of_an_aged_connection_arrives_whole),
            SUITE_CASE(answer_before_the_idle_time_arrives_whole),
            SUITE_CASE(client_that_still_reads_is_not_disconnected),

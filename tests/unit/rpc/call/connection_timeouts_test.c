@@ -419,7 +419,7 @@ static void call_that_waits_for_its_turn_does_not_look_like_a_client_that_takes_
     stop(&fixture);
 }
 
-SUITE_MAIN("rpc/call/tend", SUITE_CASE(silent_client_is_pinged_and_then_disconnected),
+SUITE_MAIN("rpc/call/connection_timeouts", SUITE_CASE(silent_client_is_pinged_and_then_disconnected),
            SUITE_CASE(silent_client_that_answers_is_pinged_again),
            SUITE_CASE(pings_without_answers_between_them_end_the_connection),
            SUITE_CASE(answers_reset_the_ping_strikes), SUITE_CASE(pings_with_a_long_enough_interval_are_no_strikes),

@@ -284,7 +284,7 @@ static void long_lived_streams_do_not_block_the_queue(void)
     raw_client_end(&fixture.client, fixture.server, fixture.runtime);
 }
 
-SUITE_MAIN("rpc/call/large", SUITE_CASE(requests_wait_while_others_hold_much_memory),
+SUITE_MAIN("rpc/call/large_messages", SUITE_CASE(requests_wait_while_others_hold_much_memory),
            SUITE_CASE(requests_that_wait_end_with_their_connection), SUITE_CASE(answers_need_room_in_the_queue),
            SUITE_CASE(calls_wait_while_many_large_answers_are_to_come),
            SUITE_CASE(long_lived_streams_do_not_block_the_queue),

@@ -123,5 +123,5 @@ static void clients_are_freed_concurrently(void)
     qvt_find_result_free(atomic_exchange(&left, NULL));
 }
 
-SUITE_MAIN("client/end", SUITE_CASE(free_ends_the_calls_that_other_threads_wait_for),
+SUITE_MAIN("client/concurrent_free", SUITE_CASE(free_ends_the_calls_that_other_threads_wait_for),
            SUITE_CASE(clients_are_freed_concurrently))

@@ -2,7 +2,7 @@ namespace Tests;
 
 /// <summary>Upgrades that do not go by the book. Silos are processes of two builds, on Redis.</summary>
 [Trait("Length", "slow")]
-public sealed class TroubleTests(ITestOutputHelper output)
+public sealed class UpgradeFaultTests(ITestOutputHelper output)
 {
     private const int Grains = 200;
     private const int CallsPerSecond = 200;
