@@ -1,9 +1,9 @@
 # Requests, questions and rules for whatever keeps a mirror; the scene keeps one alone. Other suites use them too.
-qvt_library(mirror_rules SOURCES questions.c requests.c seed_rules.c LINK checked_mirror qvt_propose test_support dep::cunit)
+qvt_library(mirror_rules SOURCES questions.c requests.c basic_rules.c LINK checked_mirror qvt_propose test_support dep::cunit)
 qvt_library(mirror_scene SOURCES rollouts/rollout_scene.c scene.c LINK mirror_rules)
 
 foreach(path IN ITEMS
-        register request_check seed upgrade_records write
+        register request_check basic_rules upgrade_records write
         drains/drain
         homes/homes
         rollouts/readiness rollouts/rollout rollouts/service rollouts/type_rollout)

@@ -9,4 +9,4 @@ target_link_libraries(server_replica_memory_test PRIVATE test_alloc)
 qvt_repeat_without_memory(server_replica_memory_test)
 
 # On the durable store, whose scene takes the place of the memory world.
-qvt_test(server_replica_seed_test SOURCES seed_test.c LINK mirror_rules test_store_scene checked_replica test_support)
+qvt_test(server_replica_basic_rules_test SOURCES basic_rules_test.c LINK mirror_rules test_store_scene checked_replica test_support)

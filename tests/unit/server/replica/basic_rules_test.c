@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "server/replica/replica.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/seed_rules.h"
+#include "tests/unit/server/propose/basic_rules.h"
 #include "tests/unit/server/store/scene.h"
 
 struct durable {
@@ -115,7 +115,7 @@ static void close_durable(void *data)
     scene_deinit(&durable->scene);
 }
 
-static void open_durable(struct seed_world *world)
+static void open_durable(struct basic_rules_world *world)
 {
     static struct durable durable;
     memset(&durable, 0, sizeof durable);
@@ -123,10 +123,10 @@ static void open_durable(struct seed_world *world)
     durable.seed = 11;
     durable.entropy = entropy_seeded(&durable.seed);
     open_replica(&durable);
-    *world = (struct seed_world){run, restart, close_durable, &durable};
+    *world = (struct basic_rules_world){run, restart, close_durable, &durable};
 }
 
 int main(int argc, char **argv)
 {
-    return seed_run("server/replica/seed", open_durable, argc, argv);
+    return basic_rules_run("server/replica/basic_rules", open_durable, argc, argv);
 }

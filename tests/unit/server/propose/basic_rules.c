@@ -1,4 +1,4 @@
-#include "tests/unit/server/propose/seed_rules.h"
+#include "tests/unit/server/propose/basic_rules.h"
 
 #include <stdlib.h>
 
@@ -8,8 +8,8 @@
 #include "tests/unit/server/propose/questions.h"
 #include "tests/unit/server/propose/requests.h"
 
-static void (*open_world)(struct seed_world *world);
-static struct seed_world world;
+static void (*open_world)(struct basic_rules_world *world);
+static struct basic_rules_world world;
 static const struct mirror *mirror; /* after settle */
 static char answer[512];
 
@@ -168,7 +168,7 @@ static void missing_versions_are_rejected(void)
     end();
 }
 
-int seed_run(const char *suite, void (*open)(struct seed_world *world), int argc, char **argv)
+int basic_rules_run(const char *suite, void (*open)(struct basic_rules_world *world), int argc, char **argv)
 {
     static const struct suite_case RULES[] = {
         SUITE_CASE(register_updates_membership),

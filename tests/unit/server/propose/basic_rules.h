@@ -1,13 +1,13 @@
 /* The eight basic rules of a version tracker, told once for every way in which a mirror is kept. */
-#ifndef QVT_TESTS_UNIT_SERVER_PROPOSE_SEED_RULES_H
-#define QVT_TESTS_UNIT_SERVER_PROPOSE_SEED_RULES_H
+#ifndef QVT_TESTS_UNIT_SERVER_PROPOSE_BASIC_RULES_H
+#define QVT_TESTS_UNIT_SERVER_PROPOSE_BASIC_RULES_H
 
 #include "qvt/error.h"
 #include "server/propose/command.h"
 #include "server/mirror/mirror.h"
 
 /* One cluster, new for each rule. */
-struct seed_world {
+struct basic_rules_world {
     /* Runs the command to its end; *error says why it was refused. */
     qvt_status (*run)(void *data, const struct command *command, qvt_error *error);
     /* What happens between the last write and the questions. The mirror to ask, borrowed until `close`. */
@@ -17,6 +17,6 @@ struct seed_world {
 };
 
 /* Runs every rule in a world that `open` makes for it; the exit code of the process, as suite_run. */
-int seed_run(const char *suite, void (*open)(struct seed_world *world), int argc, char **argv);
+int basic_rules_run(const char *suite, void (*open)(struct basic_rules_world *world), int argc, char **argv);
 
 #endif

@@ -1,6 +1,6 @@
 /* The basic rules on the mirror alone. */
 #include "tests/unit/server/propose/scene.h"
-#include "tests/unit/server/propose/seed_rules.h"
+#include "tests/unit/server/propose/basic_rules.h"
 
 static qvt_status run(void *data, const struct command *command, qvt_error *error)
 {
@@ -20,14 +20,14 @@ static void close_scene(void *data)
     scene_deinit(data);
 }
 
-static void open_scene(struct seed_world *world)
+static void open_scene(struct basic_rules_world *world)
 {
     static struct scene scene;
     scene_init(&scene);
-    *world = (struct seed_world){run, settle, close_scene, &scene};
+    *world = (struct basic_rules_world){run, settle, close_scene, &scene};
 }
 
 int main(int argc, char **argv)
 {
-    return seed_run("server/propose/seed", open_scene, argc, argv);
+    return basic_rules_run("server/propose/basic_rules", open_scene, argc, argv);
 }
