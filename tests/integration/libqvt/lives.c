@@ -90,7 +90,7 @@ static qvt_find_request query(bool linearizable)
     return request;
 }
 
-static qvt_silo_options who(const char *silo_id)
+static qvt_silo_options options_for_silo(const char *silo_id)
 {
     static const qvt_actor_version version = {.actor_type = TYPE, .version = "1.0.0"};
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
@@ -115,7 +115,7 @@ static void begin(struct life *life)
 
 static void end_at_rest(struct life *life)
 {
-    qvt_silo_options silo = who("silo-1");
+    qvt_silo_options silo = options_for_silo("silo-1");
     qvt_find_request request = query(false);
     qvt_find_result *result = NULL;
     EXPECT_EQUAL_FATAL(qvt_client_register(life->client, &silo, NULL), QVT_OK);
@@ -127,7 +127,7 @@ static void end_at_rest(struct life *life)
 
 static void end_with_calls_in_flight(struct life *life)
 {
-    qvt_silo_options silo = who("silo-2");
+    qvt_silo_options silo = options_for_silo("silo-2");
     qvt_find_request request = query(true);
     EXPECT_EQUAL(qvt_client_register_async(life->client, &silo, NULL, on_written, life), QVT_OK);
     for (unsigned i = 0; i < CALLS; i++) {
@@ -183,7 +183,7 @@ static void end_after_a_watch_that_closed_itself(struct life *life)
     EXPECT_EQUAL(atomic_load(&life->closes), 1);
 }
 
-static void live(unsigned number)
+static void run_client_lifetime(unsigned number)
 {
     static void (*const ends[])(struct life * life) = {end_at_rest, end_with_calls_in_flight, end_in_a_callback,
                                                        end_after_a_watch_that_closed_itself};
@@ -203,11 +203,11 @@ static void await_threads(size_t count)
 static void a_thousand_lives_leave_nothing_behind(void)
 {
     for (unsigned i = 0; i < WARM_UP; i++) {
-        live(i);
+        run_client_lifetime(i);
     }
     struct trace before = read_trace();
     for (unsigned i = 0; i < LIVES; i++) {
-        live(i);
+        run_client_lifetime(i);
     }
     await_threads(before.threads);
     struct trace after = read_trace();
@@ -253,7 +253,7 @@ static void thirty_two_threads_share_a_client(void)
 {
     pthread_t threads[THREADS];
     struct life life;
-    qvt_silo_options silo = who("silo-1");
+    qvt_silo_options silo = options_for_silo("silo-1");
     begin(&life);
     EXPECT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);
     for (unsigned i = 0; i < THREADS; i++) {
@@ -283,7 +283,7 @@ static void note_error(void *data, qvt_log_level level, const char *line)
     }
 }
 
-static qvt_client_options noting(struct errors *errors)
+static qvt_client_options options_with_error_log(struct errors *errors)
 {
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     options.on_log = note_error;
@@ -302,8 +302,8 @@ static bool logged_once(struct errors *errors, const char *words)
 static void failure_that_the_caller_does_not_take_is_logged_once(void)
 {
     struct errors errors = {0};
-    qvt_client_options options = noting(&errors);
-    qvt_silo_options silo_options = who("silo-1");
+    qvt_client_options options = options_with_error_log(&errors);
+    qvt_silo_options silo_options = options_for_silo("silo-1");
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     qvt_silo *silo;
     qvt_client *client;
@@ -345,7 +345,7 @@ static bool live_in_the_child(struct life *before)
     qvt_find_result *result = NULL;
     qvt_find_request request = query(false);
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-    qvt_silo_options silo = who("silo-child");
+    qvt_silo_options silo = options_for_silo("silo-child");
     call.error = &error;
     bool refused = is_refused(qvt_client_find(&result, before->client, &request, &call), &error) &&
                    is_refused(qvt_client_register(before->client, &silo, &call), &error) &&
@@ -368,7 +368,7 @@ static void forked_child_is_refused_and_makes_its_own(void)
 {
     struct life life;
     int status = -1;
-    qvt_silo_options silo = who("silo-1");
+    qvt_silo_options silo = options_for_silo("silo-1");
     qvt_find_request request = query(true);
     qvt_find_result *result = NULL;
     begin(&life);
@@ -389,7 +389,7 @@ static void forked_child_is_refused_and_makes_its_own(void)
 
 static bool start_silo(qvt_silo **silo, const char *silo_id)
 {
-    qvt_silo_options options = who(silo_id);
+    qvt_silo_options options = options_for_silo(silo_id);
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     qvt_error error;
     life.silo = &options;
@@ -482,8 +482,8 @@ static bool has_ended_here(qvt_silo *silo)
 static void silo_has_ended_in_a_child_and_says_why_once(void)
 {
     struct errors errors = {0};
-    const qvt_client_options options = noting(&errors);
-    const qvt_silo_options silo_options = who("silo-1");
+    const qvt_client_options options = options_with_error_log(&errors);
+    const qvt_silo_options silo_options = options_for_silo("silo-1");
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     qvt_silo *silo;
     life.client = &options;

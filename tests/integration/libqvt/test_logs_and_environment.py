@@ -11,7 +11,7 @@ from imports import harness
 from certificates import Authority
 
 
-class FirstHour(harness.TestCase):
+class LogsAndEnvironment(harness.TestCase):
     def silo(self, silo_id="first", **variables):
         """The example silo. What it prints itself stands between the lines of libqvt."""
         environment = {key: value for key, value in os.environ.items() if not key.startswith("QVT_")}

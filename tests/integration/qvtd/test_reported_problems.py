@@ -11,7 +11,7 @@ def instance():
     return base64.b64encode(os.urandom(16)).decode()
 
 
-class Trouble(harness.TestCase):
+class ReportedProblems(harness.TestCase):
     ctl_timeout_s = None
 
     def setUp(self):

@@ -16,7 +16,7 @@ from random_stage import TYPES
 SPREAD_S = 0.5
 
 
-class Slips:
+class Mistakes:
     def __init__(self, story):
         """Call it before the first release. The story could not undo the restore of a snapshot that has services."""
         self.story = story
@@ -54,7 +54,7 @@ class Slips:
         if not self.type(words):
             self.story.qvtctl("apply", "-f", str(before), "--prune")
 
-    # --- the slips
+    # --- the mistakes
 
     def replace_a_policy(self, dice, service):
         self.change_policies(dice.choice([
@@ -88,6 +88,6 @@ class Slips:
         self.story.assertTrue(self.type(f"release {name} b99 --start false --stop false"))
 
     def play(self, dice):
-        slip = dice.choice([self.replace_a_policy, self.replace_a_policy, self.apply_an_old_file, self.restore_an_old_snapshot,
-                            self.raise_a_floor, self.close_silos, self.close_silos, self.mistype_a_release])
-        slip(dice, dice.choice(list(self.story.shape)))
+        mistake = dice.choice([self.replace_a_policy, self.replace_a_policy, self.apply_an_old_file, self.restore_an_old_snapshot,
+                               self.raise_a_floor, self.close_silos, self.close_silos, self.mistype_a_release])
+        mistake(dice, dice.choice(list(self.story.shape)))

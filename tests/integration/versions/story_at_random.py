@@ -1,6 +1,6 @@
 """Random stories. A seed chooses a cluster (random_stage.py) and acts (random_acts.py). random_operator.py has the rule.
 
-After each act, the operator types a command that may be a slip (random_mistakes.py).
+After each act, the operator types a command that may be a mistake (random_mistakes.py).
 The seed fixes all choices, but not the timing. The name of a test ends with its seed.
 """
 
@@ -10,7 +10,7 @@ import sys
 from imports import harness
 from random_acts import ACTS
 from random_operator import MISSING_VERSION, Operator
-from random_mistakes import Slips
+from random_mistakes import Mistakes
 from random_stage import TYPES, Version
 from stage import ROLLED_BACK
 
@@ -23,7 +23,7 @@ class RandomStory(Operator):
         return int(self.id().rpartition("_")[2])
 
     def play(self, acts):
-        slips = Slips(self)
+        mistakes = Mistakes(self)
         for service in self.shape:
             self.ship(self.make_build(service, Version(1, 0, 0)))
             self.until_serving(service)
@@ -37,7 +37,7 @@ class RandomStory(Operator):
             self.note(f"act {number}: {act.__name__}, {service}")
             act(self, dice, service)
             self.check_calls()
-            slips.play(random.Random(f"{self.seed}/{number}/slip"))
+            mistakes.play(random.Random(f"{self.seed}/{number}/slip"))
 
         self.move_all_callers_on()
         for service in self.shape:

@@ -17,7 +17,7 @@
 #include "tests/support/suite.h"
 #include "tests/unit/client/lib/activities.h"
 
-/* The storm's size is an argument of the suite that is run as a slow test. */
+/* The size of the stress test is an argument of the suite that is run as a slow test. */
 enum { THREADS = 16, ACTORS = 2000, EVENTS = 20000, SENDERS = 4, MESSAGES = 20000 };
 
 static bool is_near(double a, double b)
@@ -269,30 +269,30 @@ static void each_senders_messages_come_once_and_in_order(void)
     qvt_mailbox_free(shared_mailbox);
 }
 
-/* --- the storm --- */
+/* --- many threads at once --- */
 
-struct storm {
+struct stress {
     qvt_activity *activity;
     unsigned actors, events;
     atomic_uint threads_left;
     atomic_uint next_seed;
 };
 
-static void *blow(void *data)
+static void *count_random_calls(void *data)
 {
-    struct storm *storm = data;
-    unsigned seed = atomic_fetch_add(&storm->next_seed, 1) * 2654435761u;
-    for (unsigned i = 0; i < storm->events; i++) {
+    struct stress *stress = data;
+    unsigned seed = atomic_fetch_add(&stress->next_seed, 1) * 2654435761u;
+    for (unsigned i = 0; i < stress->events; i++) {
         char id[16];
         qvt_actor *actor;
         seed = seed * 1664525u + 1013904223u;
-        snprintf(id, sizeof id, "%u", (seed >> 8) % storm->actors);
-        if (qvt_activity_actor(&actor, storm->activity, "Order", id) != QVT_OK) {
+        snprintf(id, sizeof id, "%u", (seed >> 8) % stress->actors);
+        if (qvt_activity_actor(&actor, stress->activity, "Order", id) != QVT_OK) {
             return data;
         }
         qvt_actor_enqueued(actor);
         qvt_actor_release(actor);
-        if (qvt_activity_actor(&actor, storm->activity, "Order", id) != QVT_OK || atomic_load(&actor->queue) == 0) {
+        if (qvt_activity_actor(&actor, stress->activity, "Order", id) != QVT_OK || atomic_load(&actor->queue) == 0) {
             return data;
         }
         qvt_actor_call_began(actor);
@@ -300,43 +300,43 @@ static void *blow(void *data)
         qvt_actor_call_ended(actor);
         qvt_actor_release(actor);
     }
-    atomic_fetch_sub(&storm->threads_left, 1);
+    atomic_fetch_sub(&stress->threads_left, 1);
     return NULL;
 }
 
 /* Everybody counts while one cleans and one lists. What is queued keeps an actor without handles; in the end every counter
  * is 0 and no actor is there twice. */
-static void run_storm(unsigned actors, unsigned events)
+static void run_stress_test(unsigned actors, unsigned events)
 {
     pthread_t threads[THREADS];
-    struct storm storm = {new_activity(), actors, events, THREADS, (unsigned)suite_seed()};
+    struct stress stress = {new_activity(), actors, events, THREADS, (unsigned)suite_seed()};
     qvt_activity_totals totals;
     qvt_activity_list *list;
     for (size_t i = 0; i < THREADS; i++) {
-        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, blow, &storm), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, count_random_calls, &stress), 0);
     }
-    while (atomic_load(&storm.threads_left) > 0) {
-        (void)qvt_activity_clean(storm.activity, 0);
-        EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, storm.activity), QVT_OK);
+    while (atomic_load(&stress.threads_left) > 0) {
+        (void)qvt_activity_clean(stress.activity, 0);
+        EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, stress.activity), QVT_OK);
         qvt_activity_list_free(list);
     }
     for (size_t i = 0; i < THREADS; i++) {
-        void *failed = &storm;
+        void *failed = &stress;
         pthread_join(threads[i], &failed);
         CU_ASSERT_PTR_NULL(failed);
     }
-    qvt_activity_read_totals(storm.activity, &totals);
+    qvt_activity_read_totals(stress.activity, &totals);
     EXPECT_EQUAL(totals.queue_depth, 0);
     EXPECT_EQUAL(totals.calls_in_flight, 0);
     EXPECT_COMPARE(totals.actors, <=, actors);
-    EXPECT_EQUAL(qvt_activity_clean(storm.activity, 0), totals.actors);
-    qvt_activity_free(storm.activity);
+    EXPECT_EQUAL(qvt_activity_clean(stress.activity, 0), totals.actors);
+    qvt_activity_free(stress.activity);
 }
 
 static void many_concurrent_events_leave_every_counter_at_0(void)
 {
     bool is_large = getenv("QVT_STORM") != NULL;
-    run_storm(is_large ? 100000 : ACTORS, is_large ? 100000 : EVENTS / 10);
+    run_stress_test(is_large ? 100000 : ACTORS, is_large ? 100000 : EVENTS / 10);
 }
 
 SUITE_MAIN("client/activity", SUITE_CASE(score_is_the_formula), SUITE_CASE(counters_never_go_below_0),

@@ -258,7 +258,7 @@ static void on_record(void *data, const qvt_record *record)
     end();
 }
 
-static void stand(const qvt_position *position)
+static void note_position(const qvt_position *position)
 {
     heard.position = *position;
     heard.revision = position->revision;
@@ -269,7 +269,7 @@ static void on_walk_end(void *data, const qvt_position *position)
     (void)data;
     begin();
     heard.ends++;
-    stand(position);
+    note_position(position);
     end();
 }
 
@@ -279,7 +279,7 @@ static void on_change(void *data, const qvt_change *change)
     begin();
     heard.changes++;
     heard.removed += (unsigned)change->delete_count;
-    stand(&change->position);
+    note_position(&change->position);
     for (size_t i = 0; i < change->put_count; i++) {
         hear_record(&change->puts[i]);
     }
@@ -294,7 +294,7 @@ static void on_progress(void *data, const qvt_position *position)
 {
     (void)data;
     begin();
-    stand(position);
+    note_position(position);
     end();
 }
 
@@ -589,7 +589,7 @@ static void free_ends_pending_registrations(void)
     qvt_client_free(witness);
 }
 
-static void *live(void *data)
+static void *register_repeatedly(void *data)
 {
     char id[24];
     snprintf(id, sizeof id, "silo-%u", *(unsigned *)data);
@@ -611,7 +611,7 @@ static void threads_create_and_free_their_own_clients_concurrently(void)
 
     for (unsigned i = 0; i < THREADS; i++) {
         numbers[i] = i;
-        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live, &numbers[i]), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, register_repeatedly, &numbers[i]), 0);
     }
     for (unsigned i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);

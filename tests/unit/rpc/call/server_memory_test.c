@@ -71,7 +71,7 @@ static qvt_status start(struct fixture *fixture)
     return qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL);
 }
 
-static void talk(struct fixture *fixture)
+static void exchange_requests(struct fixture *fixture)
 {
     uv_loop_t *loop = qvt_rpc_runtime_loop(fixture->runtime);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
@@ -107,7 +107,7 @@ static void server_survives_every_failing_allocation(void)
         alloc_fail_at(nth++);
         qvt_status status = start(&fixture);
         if (status == QVT_OK) {
-            talk(&fixture);
+            exchange_requests(&fixture);
         }
         failed = alloc_failed();
         CU_ASSERT_TRUE(status == QVT_OK || failed);

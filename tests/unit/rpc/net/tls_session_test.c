@@ -144,7 +144,7 @@ static void run(struct pair *pair)
     }
 }
 
-static void shake(struct pair *pair)
+static void run_handshake(struct pair *pair)
 {
     pair->client.status = take(&pair->client, qvt_slice_make(NULL, 0));
     run(pair);
@@ -155,7 +155,7 @@ static void bytes_may_be_cut_anywhere(void)
     for (size_t piece = 1; piece < 3000; piece = piece < 64 ? piece + 1 : piece * 2) {
         struct pair pair;
         EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, piece), QVT_OK);
-        shake(&pair);
+        run_handshake(&pair);
         CU_ASSERT_TRUE_FATAL(pair.client.session->open && pair.server.session->open);
         EXPECT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
         EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("answer"), &pair.server.out), QVT_OK);
@@ -175,7 +175,7 @@ static void long_texts_become_several_records(void)
         text[i] = (char)(i * 7 + (i >> 9));
     }
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 65536), QVT_OK);
-    shake(&pair);
+    run_handshake(&pair);
     EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_make(text, PLAIN_MAX), &pair.server.out), QVT_OK);
     run(&pair);
     EXPECT_EQUAL(pair.client.plain.len, PLAIN_MAX);
@@ -188,7 +188,7 @@ static void peer_gets_the_last_bytes_and_then_the_close(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
-    shake(&pair);
+    run_handshake(&pair);
     EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("last"), &pair.server.out), QVT_OK);
     tls_session_close(pair.server.session, &pair.server.out);
     run(&pair);
@@ -202,7 +202,7 @@ static void peers_without_a_common_protocol_report_it(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP1, 4096), QVT_OK);
-    shake(&pair);
+    run_handshake(&pair);
     EXPECT_EQUAL(pair.client.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(pair.client.session->failure, "the server does not offer HTTP/2 (ALPN h2)");
     EXPECT_EQUAL(pair.server.status, QVT_FAILED_PRECONDITION);
@@ -214,7 +214,7 @@ static void a_changed_byte_ends_the_session(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
-    shake(&pair);
+    run_handshake(&pair);
     EXPECT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
     pair.client.out.data[pair.client.out.len - 1] ^= 1;
     run(&pair);
@@ -255,7 +255,7 @@ static void out_of_memory_is_a_status(void)
         alloc_fail_at(nth);
         qvt_status status = pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096);
         if (status == QVT_OK) {
-            shake(&pair);
+            run_handshake(&pair);
             status = pair.client.status != QVT_OK ? pair.client.status : pair.server.status;
         }
         if (status == QVT_OK && pair.server.session->open) {

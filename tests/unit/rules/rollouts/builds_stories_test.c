@@ -374,7 +374,7 @@ static bool is_due(int when)
     }
 }
 
-static void happen(const struct happening *event)
+static void apply_event(const struct happening *event)
 {
     static const char *const NAMES[] = {"", "deploy build", "scale to percent", "evict build", "evict percent"};
     static const unsigned AWAY_TICKS[] = {2, 6, 40};
@@ -441,7 +441,7 @@ static void play_once(const struct story *story, const struct way *way, unsigned
             continue;
         }
         if (next->what != END && is_due(next->when)) {
-            happen(next++);
+            apply_event(next++);
         } else if (next->what == END && is_over(silos)) {
             return;
         } else if (play.workload.now - play.progress_at > PATIENCE_TICKS + 1) {

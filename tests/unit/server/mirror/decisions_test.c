@@ -134,7 +134,7 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
 }
 
 /* The tracker finds the store, puts back what it knows, and ends. */
-static void meet(struct scene *tracker, struct scene *store, bool was_emptied)
+static void restore_decisions(struct scene *tracker, struct scene *store, bool was_emptied)
 {
     struct decisions decisions = {.rollout_count = 0};
     EXPECT_EQUAL(decisions_compare(&decisions, tracker->mirror, store->mirror, was_emptied ? EMPTIED : FAIL_OVER),
@@ -147,8 +147,8 @@ static void meet(struct scene *tracker, struct scene *store, bool was_emptied)
 /* The two trackers find the store in this order, or the other way round. */
 static void meet_both(struct scene *one, struct scene *other, struct scene *store, bool is_reversed, bool was_emptied)
 {
-    meet(is_reversed ? other : one, store, was_emptied);
-    meet(is_reversed ? one : other, store, was_emptied);
+    restore_decisions(is_reversed ? other : one, store, was_emptied);
+    restore_decisions(is_reversed ? one : other, store, was_emptied);
 }
 
 /* ---- what the store has ---- */
@@ -239,7 +239,7 @@ static void a_lost_approval_is_restored_only_for_its_own_step(void)
             control(&tracker, ACTION(ADVANCE));
         }
 
-        meet(&tracker, &store, false);
+        restore_decisions(&tracker, &store, false);
         scene_expect_rollout(&store, "Order",
                              went_on ? "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%"
                                      : "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
@@ -256,7 +256,7 @@ static void an_approval_does_not_undo_a_lost_pause(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(PAUSE));
     control(&store, ACTION(APPROVE));
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     scene_deinit(&store);
 }
@@ -270,7 +270,7 @@ static void the_lost_rollback_of_a_completed_rollout_is_restored(void)
     copy(&store, &tracker);
 
     control(&tracker, ACTION(ROLL_BACK));
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
     EXPECT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
     scene_deinit(&store);
@@ -323,7 +323,7 @@ static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
     control(&tracker, ACTION(PAUSE));
     copy(&store, &tracker);
     control(&tracker, ACTION(RESUME));
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
     scene_deinit(&store);
@@ -337,7 +337,7 @@ static void a_later_pause_does_not_undo_a_rollback(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
     control(&store, ACTION(PAUSE));
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&store);
 }
@@ -354,11 +354,11 @@ static void a_rollout_whose_number_was_reused_gets_the_next_number(void)
     control(&twin, ACTION(ROLL_BACK));
     start(&store, "Cart", NULL, "3.0.0");
 
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     EXPECT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rollout, 2);
 
-    meet(&twin, &store, false);
+    restore_decisions(&twin, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
     EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
@@ -376,7 +376,7 @@ static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
     complete(&store);
     start(&store, "Cart", NULL, "3.0.0");
 
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
     EXPECT_TEXT(
@@ -417,8 +417,8 @@ static void lose_rejection_twice(bool keeps_start)
     deploy(&tracker, "fix");
     deploy(&first, "next");
     copy(&store, &first);
-    meet(&tracker, &first, false);
-    meet(&first, &store, false);
+    restore_decisions(&tracker, &first, false);
+    restore_decisions(&first, &store, false);
     const build_message *last = orders_in(&store)->builds[orders_in(&store)->n_builds - 1];
     EXPECT_TEXT(last->build_id, "bad");
     EXPECT_EQUAL((int)last->standing, STANDING_REJECTED);
@@ -445,7 +445,7 @@ static void a_restored_pause_brings_the_stage_of_its_step(void)
         control(&tracker, ACTION(ADVANCE));
     }
     control(&tracker, ACTION(PAUSE));
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
 
     const rollout_message *open = image_message(mirror_rollout(store.mirror, orders_in(&store)->rollout));
     EXPECT_EQUAL(open->step, 3);
@@ -472,7 +472,7 @@ static void a_lost_replacement_is_restored_with_the_target_of_each_type(void)
     EXPECT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
     start_build(&tracker, "2.0.1");
 
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     EXPECT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), ROLLOUT_STATE_REPLACED);
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.2.0 at 1%");
     scene_deinit(&store);
@@ -486,7 +486,7 @@ static void a_type_that_joined_after_the_loss_is_rolled_back_too(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
     EXPECT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Cart", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&store);
 }
@@ -502,7 +502,7 @@ static void the_lost_end_of_a_rollout_is_restored_with_the_next_rollout(void)
     start(&tracker, "Order", NULL, "3.0.0");
     control(&tracker, ACTION(ROLL_BACK));
 
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 2.0.0");
     EXPECT_EQUAL(rollout_state_of(mirror_record_after(store.mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
                  ROLLOUT_STATE_COMPLETED);
@@ -525,8 +525,8 @@ static void a_restored_policy_survives_a_fail_over(void)
 
     begin_empty(&store);
     copy(&standby, &store);
-    meet(&tracker, &store, true);
-    meet(&store, &standby, false);
+    restore_decisions(&tracker, &store, true);
+    restore_decisions(&store, &standby, false);
 
     CU_ASSERT_PTR_NOT_NULL(mirror_policy(standby.mirror, qvt_slice_text("")));
     scene_deinit(&standby);
@@ -541,7 +541,7 @@ static void a_crash_counts_once_if_it_is_restored_with_its_rollout(void)
 
     start(&tracker, "Order", NULL, "2.0.0");
     EXPECT_EQUAL(scene_register(later(&tracker), "new", 3, "Order=2.0.0"), QVT_OK);
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
 
     for (uint8_t crashes = 1; crashes <= 2; crashes++) {
         EXPECT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
@@ -595,7 +595,7 @@ static void lost_cordons_are_restored_unless_a_tracker_knows_a_later_uncordon(vo
         copy(&twin, &all);
         schedule(&all, SCHEDULING_SCHEDULABLE);
 
-        meet(&cordoned, &store, was_emptied);
+        restore_decisions(&cordoned, &store, was_emptied);
         expect_silo(&store, round % 2 == 0 ? "CORDONED -" : "STAGED -");
 
         meet_both(&all, &twin, &store, false, was_emptied);
@@ -632,7 +632,7 @@ static void lose_drain(struct scene *store, bool is_queued)
     begin(&tracker);
     drain(&tracker, is_queued);
     begin_empty(store);
-    meet(&tracker, store, true);
+    restore_decisions(&tracker, store, true);
     expect_silo(store, is_queued ? "- QUEUED" : "- ANNOUNCED");
 }
 
@@ -666,7 +666,7 @@ static void a_drain_also_holds_if_the_silo_has_registered_first(void)
         drain(&tracker, false);
         begin_empty(&store);
         register_as(&store, instance);
-        meet(&tracker, &store, true);
+        restore_decisions(&tracker, &store, true);
         expect_silo(&store, instance == 1 ? "DRAINING ANNOUNCED" : "SCHEDULABLE LOST");
         scene_deinit(&store);
     }
@@ -682,7 +682,7 @@ static void a_lost_drain_is_restored_although_the_previous_process_drains_too(vo
     register_as(&tracker, 3);
     drain(&tracker, false);
 
-    meet(&tracker, &store, false);
+    restore_decisions(&tracker, &store, false);
     register_as(&store, 3);
     expect_silo(&store, "DRAINING ANNOUNCED");
     scene_deinit(&store);
@@ -742,7 +742,7 @@ static void a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again(void)
     expect_silo(&store, "SCHEDULABLE CANCELLED");
 
     begin_empty(&again);
-    meet(&twin, &again, true);
+    restore_decisions(&twin, &again, true);
     register_as(&again, 1);
     expect_silo(&again, "DRAINING ANNOUNCED");
     scene_deinit(&store);

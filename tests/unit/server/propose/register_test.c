@@ -34,7 +34,7 @@ static qvt_status register_held(struct scene *scene, uint8_t instance, uint64_t 
     return run(scene, &given);
 }
 
-static void rule_1_held_incarnation_more_than_an_hour_ahead_is_refused(void)
+static void held_incarnation_more_than_an_hour_ahead_is_refused(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -47,7 +47,7 @@ static void rule_1_held_incarnation_more_than_an_hour_ahead_is_refused(void)
     scene_deinit(&scene);
 }
 
-static void rule_2_unknown_silo_keeps_the_incarnation_from_another_store(void)
+static void unknown_silo_keeps_the_incarnation_from_another_store(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -57,7 +57,7 @@ static void rule_2_unknown_silo_keeps_the_incarnation_from_another_store(void)
     scene_deinit(&scene);
 }
 
-static void rule_2_unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one(void)
+static void unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -68,7 +68,7 @@ static void rule_2_unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_he
     scene_deinit(&scene);
 }
 
-static void rule_3_higher_held_incarnation_supersedes(void)
+static void higher_held_incarnation_supersedes(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -138,7 +138,7 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
     scene_deinit(&scene);
 }
 
-static void rule_4_same_instance_keeps_its_incarnation(void)
+static void same_instance_keeps_its_incarnation(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -156,7 +156,7 @@ static void rule_4_same_instance_keeps_its_incarnation(void)
     scene_deinit(&scene);
 }
 
-static void rule_4_same_instance_that_is_dead_gets_a_new_incarnation(void)
+static void same_instance_that_is_dead_gets_a_new_incarnation(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -169,7 +169,7 @@ static void rule_4_same_instance_that_is_dead_gets_a_new_incarnation(void)
     scene_deinit(&scene);
 }
 
-static void rule_5_request_without_instance_id_means_the_current_instance(void)
+static void request_without_instance_id_means_the_current_instance(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -186,7 +186,7 @@ static void rule_5_request_without_instance_id_means_the_current_instance(void)
     scene_deinit(&scene);
 }
 
-static void rule_6_another_instance_without_a_held_incarnation_supersedes(void)
+static void another_instance_without_a_held_incarnation_supersedes(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -197,7 +197,7 @@ static void rule_6_another_instance_without_a_held_incarnation_supersedes(void)
     scene_deinit(&scene);
 }
 
-static void rule_7_a_superseded_process_is_refused_for_ever(void)
+static void a_superseded_process_is_refused_for_ever(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -538,17 +538,16 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/propose/register", SUITE_CASE(rule_1_held_incarnation_more_than_an_hour_ahead_is_refused),
-           SUITE_CASE(rule_2_unknown_silo_keeps_the_incarnation_from_another_store),
-           SUITE_CASE(rule_2_unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one),
-           SUITE_CASE(rule_3_higher_held_incarnation_supersedes),
-           SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
+SUITE_MAIN("server/propose/register", SUITE_CASE(held_incarnation_more_than_an_hour_ahead_is_refused),
+           SUITE_CASE(unknown_silo_keeps_the_incarnation_from_another_store),
+           SUITE_CASE(unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one),
+           SUITE_CASE(higher_held_incarnation_supersedes), SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
            SUITE_CASE(two_silos_of_one_batch_never_share_an_incarnation),
-           SUITE_CASE(rule_4_same_instance_keeps_its_incarnation),
-           SUITE_CASE(rule_4_same_instance_that_is_dead_gets_a_new_incarnation),
-           SUITE_CASE(rule_5_request_without_instance_id_means_the_current_instance),
-           SUITE_CASE(rule_6_another_instance_without_a_held_incarnation_supersedes),
-           SUITE_CASE(rule_7_a_superseded_process_is_refused_for_ever),
+           SUITE_CASE(same_instance_keeps_its_incarnation),
+           SUITE_CASE(same_instance_that_is_dead_gets_a_new_incarnation),
+           SUITE_CASE(request_without_instance_id_means_the_current_instance),
+           SUITE_CASE(another_instance_without_a_held_incarnation_supersedes),
+           SUITE_CASE(a_superseded_process_is_refused_for_ever),
            SUITE_CASE(incarnations_follow_the_clock_and_never_repeat), SUITE_CASE(registering_never_moves_status_back),
            SUITE_CASE(a_joining_silo_becomes_active_when_status_is_left_out),
            SUITE_CASE(cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnation),

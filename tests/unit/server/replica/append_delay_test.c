@@ -6,7 +6,7 @@
 
 enum { MOST = 100, SLOW_US = APPEND_DELAY_SLOW_US, NOW_US = 5000 };
 
-static void come(struct append_delay *delay, unsigned count)
+static void count_commands(struct append_delay *delay, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         append_delay_count_command(delay);
@@ -18,7 +18,7 @@ static void lone_caller_never_waits(void)
     struct append_delay delay = {0};
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
     append_delay_begin(&delay, 1, 0, MOST, SLOW_US, NOW_US);
-    come(&delay, 1);
+    count_commands(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
@@ -28,11 +28,11 @@ static void append_waits_for_the_callers_that_were_just_answered(void)
     append_delay_begin(&delay, 30, 20, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
 
-    come(&delay, 29);
+    count_commands(&delay, 29);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US - 1));
     EXPECT_EQUAL(delay.until_us, NOW_US + APPEND_DELAY_MAX_US);
 
-    come(&delay, 1);
+    count_commands(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 10));
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 20));
 }
@@ -41,9 +41,9 @@ static void append_waits_for_no_more_callers_than_fit_into_a_batch(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, MOST, 40, MOST, SLOW_US, NOW_US);
-    come(&delay, MOST - 41);
+    count_commands(&delay, MOST - 41);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
-    come(&delay, 1);
+    count_commands(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
@@ -74,7 +74,7 @@ static void next_append_waits_again_after_a_wait_that_got_some_commands(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
-    come(&delay, 1);
+    count_commands(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US));
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
