@@ -18,6 +18,7 @@ target_sources(qvtctl_parts PRIVATE
     shell_line.c
     silo_build.c
     steps.c
+    switch_words.c
     output/columns.c
     output/json.c
     output/output.c

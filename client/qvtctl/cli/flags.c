@@ -253,7 +253,7 @@ static char *cut_type(char *text)
 
 struct flag_given {
     const struct flag *flag;
-    const char *text; /* the flag's value; "": the flag takes none */
+    const char *text; /* the flag's value; "true" for a switch that stands alone */
     struct flag_given *next;
 };
 
@@ -303,7 +303,7 @@ static bool set_flag(struct flag_parse *parse, const struct flag *flag, void *op
         field.is_repeated = true;
     }
 
-    if (!field.is_repeated && !record_given_flag(parse, flag, text == NULL ? "" : text)) {
+    if (!field.is_repeated && !record_given_flag(parse, flag, text == NULL ? "true" : text)) {
         return false;
     }
     if (!value_read(parse, flag, field, text)) {
@@ -387,11 +387,14 @@ static int parse_flag(struct flag_parse *parse, int left, char **argv)
         return flags_fail(parse, "unknown flag '%s'", UTF8_SHORT(qvt_slice_make(word, len)));
     }
 
-    if (flag->value == NULL && attached != NULL && flag->field == NULL) {
-        return flags_fail(parse, "%s takes no value", flag->name);
-    }
     if (flag->value != NULL && attached == NULL && left < 2) {
         return flags_fail(parse, "%s needs a value: %s", flag->name, flag->value);
+    }
+
+    if (flag->value == NULL && attached == NULL && left > 1) {
+        struct word_after_switch *next =
+            request_append(parse->memory, (void **)&parse->after_switches, &parse->after_switch_count, sizeof *next);
+        *next = (struct word_after_switch){flag, argv[1]};
     }
 
     int taken = flag->value == NULL || attached != NULL ? 1 : 2;

@@ -42,6 +42,12 @@ struct flag_table {
     void *options;            /* the struct that has the options */
 };
 
+/* The word that follows a switch without '='. The parser never reads it as the switch's value. */
+struct word_after_switch {
+    const struct flag *flag;
+    const char *word;
+};
+
 enum { FLAG_TABLES = 3 };
 
 struct flag_parse {
@@ -57,6 +63,9 @@ struct flag_parse {
     bool wants_help;          /* --help or -h was given */
     char error[512];          /* why parsing failed, in one line */
     bool says_values;         /* the error lists what is allowed, so that nobody needs the help */
+
+    struct word_after_switch *after_switches;
+    size_t after_switch_count;
 };
 
 /* Parses argv[0] to argv[argc - 1]. Texts stay in argv, which this may cut. False: error says why. */

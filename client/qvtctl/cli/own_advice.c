@@ -28,7 +28,11 @@ static qvt_status collect_reach_flags(struct buf *out, const struct settings *se
     QVT_TRY(add_reach_flag(out, "--tls-cert", settings->tls_cert, environment->tls_cert));
     QVT_TRY(add_reach_flag(out, "--tls-key", settings->tls_key, environment->tls_key));
     QVT_TRY(add_reach_flag(out, "--tls-server-name", settings->tls_server_name, environment->tls_server_name));
-    return buf_append_text(out, settings->tls && !environment->tls ? " --tls" : "");
+
+    if ((bool)settings->tls == environment->tls) {
+        return QVT_OK;
+    }
+    return buf_append_text(out, settings->tls ? " --tls" : " --tls=false");
 }
 
 void own_advice_begin(const struct invocation *invocation)

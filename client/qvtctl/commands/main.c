@@ -18,6 +18,7 @@
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
+#include "client/qvtctl/cli/switch_words.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/help.h"
 #include "rules/validate.h"
@@ -219,6 +220,18 @@ static void warn_of_odd_ends(const struct invocation *invocation)
     }
 }
 
+/* Whether an argument may well be a number, as in `floor set Order --yes 0`. Such a number follows at most one name. */
+static bool expects_number(const struct invocation *invocation)
+{
+    static const char *const numeric[] = {"NUMBER", "VERSION", "BUILD", "TYPE ID"};
+    for (size_t i = 0; i < sizeof numeric / sizeof numeric[0]; i++) {
+        if (strstr(invocation->command->argument, numeric[i]) != NULL) {
+            return invocation->argument_count <= 2;
+        }
+    }
+    return false;
+}
+
 static enum exit_code usage_error(const char *words, const char *error)
 {
     return report(EXIT_USAGE, "%s (" PROGRAM "%s%s --help)", error, words[0] != '\0' ? " " : "", words);
@@ -250,6 +263,7 @@ static enum exit_code run_command(const struct command *command, struct settings
     struct table_view view;
 
     const char *fault = find_fault(&invocation, &parse, argc, argv);
+    switch_words_warn(&parse, fault == NULL && expects_number(&invocation));
     if (fault != NULL) {
         if (parse.says_values) {
             return report(EXIT_USAGE, "%s", fault);
@@ -318,9 +332,23 @@ static bool wants_version(char *const words[2], int argc, char **argv)
     return words[1] == NULL && strcmp(words[0], "version") == 0;
 }
 
+/* In `qvtctl --tls true status`, the word after the switch stands where the command should be. */
+static void warn_of_shared_switches(struct arena *memory, int argc, char **argv)
+{
+    struct settings unused = {0};
+    struct flag_parse parse = {
+        .memory = memory,
+        .tables = {{command_shared_flags, &unused}},
+        .arguments = command_alloc(memory, (size_t)argc * sizeof(char *)),
+    };
+
+    (void)flags_parse(&parse, argc, argv);
+    switch_words_warn(&parse, false);
+}
+
 /* Handles a command line without a command: prints the help or the version, or reports wrong usage. words: what
  * stands where the command should be, padded with NULL. */
-static enum exit_code run_without_command(char *const words[2], int argc, char **argv)
+static enum exit_code run_without_command(struct arena *memory, char *const words[2], int argc, char **argv)
 {
     char text[512];
     if (wants_version(words, argc, argv)) {
@@ -339,6 +367,7 @@ static enum exit_code run_without_command(char *const words[2], int argc, char *
         return EXIT_DONE;
     }
 
+    warn_of_shared_switches(memory, argc, argv);
     describe_unknown_command(words[0], words[1], text);
     return usage_error("", text);
 }
@@ -394,7 +423,7 @@ static enum exit_code run(struct arena *memory, int argc, char **argv)
     if (wants_help) {
         return help(words, count);
     }
-    return run_without_command(words, argc, argv);
+    return run_without_command(memory, words, argc, argv);
 }
 
 int main(int argc, char **argv)

@@ -154,7 +154,7 @@ static void mistakes_are_named(void)
         {{"--number", "1x", NULL}, "--number: '1x' is not a number from 0 to 100"},
         {{"--number", "18446744073709551616", NULL}, "--number: '18446744073709551616' is not a number from 0 to 100"},
         {{"--wait", "soon", NULL}, "--wait: 'soon' is not a duration such as 500ms, 10s, 1.5h, 1h30m or 7d"},
-        {{"--on=1", NULL}, "--on takes no value"},
+        {{"--on=1", NULL}, "--on takes no value but true or false"},
         {{"--share", "1e3", NULL}, "--share: '1e3' is not a number such as 12 or 12.5"},
         {{"--share", "-1", NULL}, "--share: '-1' is not a number such as 12 or 12.5"},
         {{"--share", "1.", NULL}, "--share: '1.' is not a number such as 12 or 12.5"},
