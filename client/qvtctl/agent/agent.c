@@ -14,6 +14,7 @@
 #include "base/minmax.h"
 #include "client/qvtctl/agent/container_silo.h"
 #include "client/qvtctl/agent/sweep.h"
+#include "client/qvtctl/cli/new_cluster.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/wrapper/signals.h"
 
@@ -180,6 +181,8 @@ enum exit_code agent_run(const struct agent_options *options)
     if (agent->signals < 0 || agent->wake < 0) {
         return report(EXIT_REFUSED, "cannot start the agent: %s", strerror(errno));
     }
+
+    new_cluster_warn_before_silos(options->invocation->settings);
 
     agent->sweep.feed = &agent->feed;
     async_call_init(&agent->sweep.call, options->invocation);

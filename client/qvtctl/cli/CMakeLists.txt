@@ -9,6 +9,7 @@ target_sources(qvtctl_parts PRIVATE
     harm.c
     host_port.c
     library.c
+    new_cluster.c
     own_advice.c
     question.c
     redis_link.c

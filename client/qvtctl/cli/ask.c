@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/utf8.h"
+#include "client/qvtctl/cli/new_cluster.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
@@ -151,6 +152,7 @@ void *ask_new_request(struct session *session, const struct rpc *rpc)
 void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     fill_cluster(session, request);
+    const bool may_create_cluster = new_cluster_is_possible(session, rpc, request);
 
     void *answer;
     if (has_field(rpc->request, "page_token")) {
@@ -159,6 +161,9 @@ void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessa
         answer = ask_once(session, rpc, request);
     }
 
+    if (may_create_cluster && answer != NULL) {
+        new_cluster_warn_if_created(session, request);
+    }
     check_cluster(session, rpc, answer);
     return answer;
 }

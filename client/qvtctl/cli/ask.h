@@ -16,7 +16,8 @@ void *ask_new_request(struct session *session, const struct rpc *rpc);
 
 /* Sends the request and returns the answer, which lives in the session's memory. A request without a cluster gets the
  * session's. The answer to a list has the items of all pages. NULL: the call failed, and session->error says why. If a
- * read or a NOT_FOUND shows that the cluster does not exist, this prints a warning, once in a session. */
+ * read or a NOT_FOUND shows that the cluster does not exist, this prints a warning, once in a session.
+ * It also warns if a write creates a cluster beside another one. */
 void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request);
 
 /* Whether a write that named no incarnation was refused because the silo is DEAD. */

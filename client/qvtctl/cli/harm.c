@@ -1,9 +1,7 @@
 #include "client/qvtctl/cli/harm.h"
 
-#include <string.h>
 #include <unistd.h>
 
-#include "base/minmax.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/question.h"
@@ -20,36 +18,12 @@ const struct flag harm_audit_flags[] = {HARM_YES_FLAG(struct harm_options), AUDI
 
 /* ---- asking the tracker ---- */
 
-/* NULL: the call has failed. The session reconnects when a tracker lacks a method. Its paces do not count that here,
- * because the write may need these reconnects. */
-static const check_answer *ask_within(struct session *session, const check_request *request, int64_t limit_ms)
-{
-    const struct session before = *session;
-    const int64_t timeout_ms = shorter_of(limit_ms, command_milliseconds(before.settings->timeout, CHECK_LIMIT_MS));
-    struct settings hurried = *before.settings;
-    hurried.timeout = request_new_duration(&session->memory, (uint64_t)timeout_ms);
-    hurried.has_timeout = true;
-
-    ProtobufCMessage *answer;
-    qvt_error error;
-    session->settings = &hurried;
-    const qvt_status status =
-        session_call(session, CHECK.method, &request->base, CHECK.answer->descriptor, &answer, &error);
-
-    session->settings = before.settings;
-    memcpy(session->paces, before.paces, sizeof before.paces);
-    return status == QVT_OK ? (const check_answer *)answer : NULL;
-}
-
 static void add_harms(struct harm_check *check, check_request *request)
 {
-    if (check->spent_ms >= CHECK_LIMIT_MS) {
-        return;
-    }
-
     const int64_t began_ms = session_now_ms();
     request->linearizable = true;
-    const check_answer *answer = ask_within(check->session, request, CHECK_LIMIT_MS - check->spent_ms);
+    const check_answer *answer =
+        session_call_within(check->session, &CHECK, &request->base, CHECK_LIMIT_MS - check->spent_ms);
     check->spent_ms += session_now_ms() - began_ms;
 
     for (size_t i = 0; answer != NULL && i < answer->n_harms; i++) {

@@ -206,3 +206,27 @@ qvt_status session_call(struct session *session, const qvt_rpc_method *method, c
     }
     return status;
 }
+
+/* The session reconnects when a tracker lacks a method. Its paces do not count that here, because the command's write may need these reconnects. */
+const void *session_call_within(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request,
+                                int64_t limit_ms)
+{
+    if (limit_ms <= 0) {
+        return NULL;
+    }
+
+    const struct session before = *session;
+    const int64_t timeout_ms = shorter_of(limit_ms, command_milliseconds(before.settings->timeout, UINT32_MAX));
+    struct settings hurried = *before.settings;
+    hurried.timeout = request_new_duration(&session->memory, (uint64_t)timeout_ms);
+    hurried.has_timeout = true;
+
+    ProtobufCMessage *answer;
+    qvt_error error;
+    session->settings = &hurried;
+    const qvt_status status = failover_call(session, rpc->method, request, rpc->answer->descriptor, &answer, &error);
+
+    session->settings = before.settings;
+    memcpy(session->paces, before.paces, sizeof before.paces);
+    return status == QVT_OK ? answer : NULL;
+}

@@ -20,6 +20,7 @@ struct session {
     qvt_error error;                                   /* why the last ask_tracker failed */
     bool has_checked_cluster; /* ask_tracker no longer warns of a cluster that does not exist */
     bool lacks_cluster;       /* ask_tracker has warned, and no answer has shown the cluster since */
+    bool found_no_clusters;   /* the tracker had no cluster before a write of this session */
     /* If the tracker becomes unreachable, session_call asks again for a minute. Only for calls that read. */
     bool is_patient;
 };
@@ -40,6 +41,10 @@ enum exit_code session_run(const struct invocation *invocation, session_work *wo
 QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_method *method,
                                        const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                        ProtobufCMessage **answer, qvt_error *error);
+
+/* Makes a call that the command can do without, such as a check before a write. It takes at most limit_ms, and prints nothing. Returns the answer, or NULL if the call has failed or no time is left. */
+const void *session_call_within(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request,
+                                int64_t limit_ms);
 
 /* Whether a call failed because no tracker answered, so that it may succeed later. */
 bool session_is_unreachable(qvt_status status);

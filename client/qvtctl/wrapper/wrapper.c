@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/minmax.h"
+#include "client/qvtctl/cli/new_cluster.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/wrapper/identity.h"
@@ -414,6 +415,7 @@ static void supervise(struct wrapper *wrapper)
         wrapper->options->handover->data = wrapper;
     }
 
+    new_cluster_warn_before_silos(&wrapper->options->poller->call.settings);
     join_with_address(wrapper);
     run_due_steps(wrapper);
     while (wrapper->stage != LEAVING || !wrapper->membership.state.has_left) {
