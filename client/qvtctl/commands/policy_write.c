@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/policy.h"
 #include "client/qvtctl/commands/policy_edit.h"
@@ -225,6 +227,17 @@ static enum exit_code show_deleted_policy(const void *message)
     return EXIT_DONE;
 }
 
+static void warn_of_missing_policy(const char *name)
+{
+    if (name[0] == '\0') {
+        report_notice("warning: the cluster has no default policy, so nothing was deleted");
+    } else {
+        report_notice("warning: there is no policy for '%s', so nothing was deleted; %s shows the policies",
+                      UTF8_SHORT_TEXT(name), OWN_ADVICE("policy list"));
+    }
+}
+
+/* The answer to a deletion does not say whether there was a policy, so this reads the policies first. */
 static enum exit_code delete_policy(struct session *session, const struct invocation *invocation)
 {
     const struct harm_options *options = invocation->options;
@@ -232,13 +245,17 @@ static enum exit_code delete_policy(struct session *session, const struct invoca
     harm_find(&check, invocation->request);
     EXIT_TRY(harm_confirm(&check));
 
-    struct policy_change change = {.before = NULL};
-    if (check.count > 0) {
-        change.before = ask_latest_policies(session);
-        policy_change_add(&change, &session->memory, command_or_empty(invocation->argument), NULL);
+    const char *name = command_or_empty(invocation->argument);
+    struct policy_change change = {.before = ask_latest_policies(session)};
+    if (session_is_unreachable(session->error.status)) {
+        return ask_report(session);
     }
+    policy_change_add(&change, &session->memory, name, NULL);
 
     EXIT_TRY(ask_on(session, &invocation->command->rpc, invocation->request));
+    if (change.before != NULL && policy_find(change.before, name) == NULL) {
+        warn_of_missing_policy(name);
+    }
     undo_warn_of_policies(&check, &change);
     return EXIT_DONE;
 }
@@ -253,7 +270,7 @@ const struct command command_policy_delete = {
     .argument = "[TYPE or SERVICE]",
     .summary = "Delete the policy of an actor type or a service, or the cluster's default",
     .details = "The cluster's default then applies. If you delete the default, the built-in policy applies.\n"
-               "If the policy was not set, nothing changes, and the exit code is 0.\n",
+               "If the policy was not set, a warning says so, and the exit code is 0.\n",
     .refuses_empty_names = true,
     .flags = harm_audit_flags,
     .options_size = sizeof(struct harm_options),
