@@ -23,6 +23,7 @@ target_sources(qvtctl_parts PRIVATE
     output/columns.c
     output/json.c
     output/output.c
+    output/past_rows.c
     output/report.c
     output/show.c
     output/table.c

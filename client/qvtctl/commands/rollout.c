@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/past_rows.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/steps.h"
@@ -39,25 +40,46 @@ static enum exit_code ask_kept_shares(struct session *session, const list_answer
     return EXIT_DONE;
 }
 
+/* A rollback is not over while its target keeps a share. */
+static bool is_over(const rollout_message *rollout, unsigned kept_share)
+{
+    return !rollout_is_open(rollout) && kept_share == 0;
+}
+
+static enum exit_code show_rollouts(struct session *session, const list_answer *list)
+{
+    unsigned *kept = command_alloc(&session->memory, list->n_rollouts * sizeof *kept);
+    EXIT_TRY(ask_kept_shares(session, list, kept));
+
+    struct past_rows past = {0};
+    for (size_t i = 0; i < list->n_rollouts; i++) {
+        if (is_over(list->rollouts[i], kept[i])) {
+            past_rows_offer(&past, list->rollouts[i], list->rollouts[i]->changed_at);
+        }
+    }
+
+    rollout_message **shown = command_alloc(&session->memory, list->n_rollouts * sizeof *shown);
+    size_t count = 0;
+    for (size_t i = 0; i < list->n_rollouts; i++) {
+        if (!is_over(list->rollouts[i], kept[i]) || !past_rows_hides(&past, list->rollouts[i])) {
+            shown[count] = list->rollouts[i];
+            kept[count] = kept[i];
+            count++;
+        }
+    }
+
+    EXIT_TRY(rollout_show_list(shown, kept, count));
+    past_rows_print_count(&past, "rollouts that have ended");
+    return EXIT_DONE;
+}
+
 static enum exit_code show_rollout_list(const void *message)
 {
-    const list_answer *list = message;
     struct session session;
-    unsigned *kept = calloc(list->n_rollouts + 1, sizeof *kept);
-    if (kept == NULL) {
-        command_end_without_memory();
-    }
+    EXIT_TRY(session_open(&session, list_settings));
 
-    enum exit_code code = session_open(&session, list_settings);
-    if (code == EXIT_DONE) {
-        code = ask_kept_shares(&session, list, kept);
-        session_close(&session);
-    }
-
-    if (code == EXIT_DONE) {
-        code = rollout_show_list(list->rollouts, kept, list->n_rollouts);
-    }
-    free(kept);
+    const enum exit_code code = show_rollouts(&session, message);
+    session_close(&session);
     return code;
 }
 
@@ -71,7 +93,8 @@ const struct command command_rollout_list = {
     .words = "rollout list",
     .argument = "",
     .summary = "List rollouts, also those that have ended",
-    .details = "`qvtctl rollout status NUMBER` shows one of them with its timeline. A rollback uses a number too.\n",
+    .details = "`qvtctl rollout status NUMBER` shows one of them with its timeline. A rollback uses a number too.\n"
+               "A terminal shows only the latest rollouts that have ended. -o wide shows all.\n",
     .rpc = {RPC(LIST_ROLLOUTS, list_rollouts), "rollouts", show_rollout_list},
     .run = run_list,
 };

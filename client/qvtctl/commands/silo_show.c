@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/columns.h"
+#include "client/qvtctl/cli/output/past_rows.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/silo_build.h"
@@ -319,6 +320,20 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
     return columns_show(columns, rows, count);
 }
 
+/* Only `silo list` without --status hides silos. Other lists have the silos that the user has asked for. */
+static bool may_hide_dead_silos;
+
+static struct past_rows find_past_silos(const Quark__Version__V1__ListSilosResponse *answer)
+{
+    struct past_rows past = {0};
+    for (size_t i = 0; may_hide_dead_silos && i < answer->n_silos; i++) {
+        if (is_dead(answer->silos[i])) {
+            past_rows_offer(&past, answer->silos[i], answer->silos[i]->dead_since);
+        }
+    }
+    return past;
+}
+
 /* People see the dead silos last. Programs may count on the order of the ids. */
 static enum exit_code show_silos(const void *message)
 {
@@ -330,16 +345,21 @@ static enum exit_code show_silos(const void *message)
         command_end_without_memory();
     }
 
+    const struct past_rows past = find_past_silos(answer);
     for (int takes_last = 0; takes_last <= 1; takes_last++) {
         for (size_t i = 0; i < answer->n_silos; i++) {
             bool is_last = sorts && is_dead(answer->silos[i]);
-            if (is_last == takes_last) {
+            bool is_hidden = is_last && past_rows_hides(&past, answer->silos[i]);
+            if (is_last == takes_last && !is_hidden) {
                 rows[count++] = answer->silos[i];
             }
         }
     }
 
     enum exit_code code = show_rows(rows, count);
+    if (code == EXIT_DONE) {
+        past_rows_print_count(&past, "dead silos");
+    }
     free(rows);
     return code;
 }
@@ -367,6 +387,7 @@ static enum exit_code run_list(const struct invocation *invocation)
     struct session session;
     EXIT_TRY(session_open(&session, invocation->settings));
     list_session = &session;
+    may_hide_dead_silos = request->n_statuses == 0;
 
     enum exit_code code;
     if (invocation->settings->watch) {
@@ -385,8 +406,10 @@ const struct command command_silo_list = {
     .argument = "",
     .summary = "List the silos of a cluster",
     .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
-               "listed too.\nA terminal shows them last. It also shows the build and its standing for the silos of a "
-               "service.\nA narrow terminal leaves out some columns, but keeps the port and the versions.\n",
+               "listed too.\n"
+               "A terminal shows only the latest of them, at the end. --status dead or -o wide shows all.\n"
+               "A terminal also shows the build and its standing for the silos of a service.\n"
+               "A narrow terminal leaves out some columns, but keeps the port and the versions.\n",
     .flags = list_flags,
     .rpc = {RPC(LIST_SILOS, list_silos), "silos", show_silos},
     .run = run_list,
