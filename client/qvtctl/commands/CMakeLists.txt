@@ -5,6 +5,7 @@ target_sources(qvtctl_parts PRIVATE
     all.c
     apply.c
     audit.c
+    audit_action.c
     capabilities.c
     cluster.c
     completion.c

@@ -10,6 +10,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/commands/all.h"
+#include "client/qvtctl/commands/audit_action.h"
 #include "client/qvtctl/rollout/show.h"
 #include "json/time_text.h"
 #include "quark/version/v1/change.fields.h"
@@ -70,25 +71,40 @@ static void add_subject(struct table *table, const void *row)
     }
 }
 
-static void add_event_and_force(struct table *table, const void *row)
+/* A pipe gets the name of the event, because scripts search for it. */
+static const char *describe_action(const entry_message *entry, char room[12])
+{
+    const char *action = audit_action_name(entry);
+    if (action != NULL && output_is_terminal()) {
+        return action;
+    }
+    return show_enum(&quark__version__v1__change_event__descriptor, (int)entry->event, room);
+}
+
+static void add_action(struct table *table, const void *row)
+{
+    char room[12];
+    table_add(table, describe_action(row, room));
+}
+
+static void add_action_and_force(struct table *table, const void *row)
 {
     const entry_message *entry = row;
     char room[12];
-    table_add_format(table, "%s%s", show_enum(&quark__version__v1__change_event__descriptor, (int)entry->event, room),
-                     entry->forced ? ",forced" : "");
+    table_add_format(table, "%s%s", describe_action(entry, room), entry->forced ? ",forced" : "");
 }
 
 /* Scripts read the columns by their places, so VERSIONS is the last one. */
 static const struct column all_columns[] = {
     {"NUMBER", .field = "number"}, {"TIME", .field = "time"},          {"WHO", .field = "who"},
-    {"WHAT", .field = "event"},    {"RECORD", .cell = add_record},     {"FORCED", .field = "forced"},
+    {"WHAT", .cell = add_action},  {"RECORD", .cell = add_record},     {"FORCED", .field = "forced"},
     {"WHY", .field = "why"},       {"VERSIONS", .cell = add_versions}, {.header = NULL},
 };
 
 static const struct column terminal_columns[] = {
     {"AGE", .field = "time", .cell = columns_add_age},
     {"WHO", .field = "who"},
-    {"WHAT", .cell = add_event_and_force},
+    {"WHAT", .cell = add_action_and_force},
     {"SUBJECT", .cell = add_subject},
     {"WHY", .field = "why"},
     {.header = NULL},

@@ -1,0 +1,10 @@
+/* Names what an audit entry has done. One event, such as SILO_UPDATED, stands for several actions. */
+#ifndef QVT_CLIENT_QVTCTL_COMMANDS_AUDIT_ACTION_H
+#define QVT_CLIENT_QVTCTL_COMMANDS_AUDIT_ACTION_H
+
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+
+/* Returns a static name such as "SILO_CORDONED". NULL: the entry's records tell no more than its event. */
+const char *audit_action_name(const Quark__Version__V1__AuditEntry *entry);
+
+#endif
