@@ -19,6 +19,7 @@
 
 #include "base/hex.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/replace_file.h"
 #include "qvt/rpc/message.h"
 
 #define FORMAT 1u
@@ -35,57 +36,15 @@ static void format_digest(const void *bytes, size_t len, char out[SHA256_TEXT])
 
 /* ---- writing ---- */
 
-static bool write_content(FILE *file, const void *bytes, size_t len)
+static void format_first_line(qvt_slice body, char out[LINE_MAX_BYTES])
 {
     char digest[SHA256_TEXT];
-    format_digest(bytes, len, digest);
-    fprintf(file, "qvt-snapshot %u %zu %s\n", FORMAT, len, digest);
-    return fwrite(bytes, 1, len, file) == len && fflush(file) == 0;
-}
-
-/* A rename is durable only after its folder is synced. */
-static bool sync_folder(char *path)
-{
-    char *slash = strrchr(path, '/');
-    const char *name = slash == path ? "/" : ".";
-    if (slash != NULL && slash != path) {
-        *slash = '\0';
-        name = path;
-    }
-
-    FILE *folder = fopen(name, "re");
-    bool synced = folder != NULL && fsync(fileno(folder)) == 0;
-    if (folder != NULL) {
-        (void)fclose(folder);
-    }
-    return synced;
-}
-
-/* mkstemp gives the mode 0600. */
-static bool replace(char *path, char *temporary, const void *bytes, size_t len)
-{
-    int descriptor = mkstemp(temporary);
-    if (descriptor < 0) {
-        return false;
-    }
-    FILE *file = fdopen(descriptor, "w");
-    if (file == NULL) {
-        return false;
-    }
-
-    bool written = write_content(file, bytes, len) && fsync(descriptor) == 0;
-    written = fclose(file) == 0 && written;
-    if (!written || rename(temporary, path) != 0) {
-        int why = errno;
-        (void)unlink(temporary);
-        errno = why;
-        return false;
-    }
-    return sync_folder(path);
+    format_digest(body.data, body.len, digest);
+    (void)snprintf(out, LINE_MAX_BYTES, "qvt-snapshot %u %zu %s\n", FORMAT, body.len, digest);
 }
 
 /* Replaces the target of a symbolic link, and not the link. Refuses pipes and devices. */
-static enum exit_code write_file(struct arena *memory, const char *path, const void *bytes, size_t len)
+static enum exit_code write_file(const char *path, const char *first_line, qvt_slice body)
 {
     struct stat found;
     char *known = realpath(path, NULL);
@@ -94,18 +53,13 @@ static enum exit_code write_file(struct arena *memory, const char *path, const v
         return report(EXIT_USAGE, "%s is not a regular file; - writes to stdout", path);
     }
 
-    const char *target = known != NULL ? known : path;
-    size_t room = strlen(target) + sizeof ".XXXXXX";
-    char *own = command_alloc(memory, room);
-    char *temporary = command_alloc(memory, room);
-    (void)snprintf(own, room, "%s", target);
-    (void)snprintf(temporary, room, "%s.XXXXXX", target);
-    free(known);
-
-    if (!replace(own, temporary, bytes, len)) {
-        return report(EXIT_REFUSED, "%s: %s", path, strerror(errno));
+    const struct new_file file = {.head = qvt_slice_text(first_line), .body = body, .mode = 0600, .is_durable = true};
+    enum exit_code code = EXIT_DONE;
+    if (!replace_file(known != NULL ? known : path, &file)) {
+        code = report(EXIT_REFUSED, "%s: %s", path, strerror(errno));
     }
-    return EXIT_DONE;
+    free(known);
+    return code;
 }
 
 enum exit_code snapshot_file_write(const char *path, const Quark__Version__V1__SnapshotFile *content)
@@ -113,12 +67,15 @@ enum exit_code snapshot_file_write(const char *path, const Quark__Version__V1__S
     struct arena memory;
     arena_init(&memory, SIZE_MAX);
     uint8_t *bytes = command_alloc(&memory, protobuf_c_message_get_packed_size(&content->base) + 1);
-    size_t len = protobuf_c_message_pack(&content->base, bytes);
+    const qvt_slice body = qvt_slice_make(bytes, protobuf_c_message_pack(&content->base, bytes));
+    char first_line[LINE_MAX_BYTES];
+    format_first_line(body, first_line);
 
     enum exit_code code = EXIT_DONE;
     if (strcmp(path, "-") != 0) {
-        code = write_file(&memory, path, bytes, len);
-    } else if (!write_content(stdout, bytes, len)) {
+        code = write_file(path, first_line, body);
+    } else if (fputs(first_line, stdout) < 0 || fwrite(body.data, 1, body.len, stdout) != body.len ||
+               fflush(stdout) != 0) {
         code = EXIT_REFUSED; /* output_end says why */
     }
     arena_deinit(&memory);

@@ -1,14 +1,13 @@
 #include "client/qvtctl/proxy/state_file.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/replace_file.h"
 #include "rules/slot_hash.h"
 
 #define FORMAT "qvt-routes 2\n"
@@ -63,22 +62,11 @@ static const char *read_known(struct state_file *file, FILE *stream, size_t size
     return NULL;
 }
 
-/* mkstemp gives the mode 0600. -1: errno says why. */
-static int make_temporary(const struct state_file *file, char name[PATH_MAX])
-{
-    errno = ENAMETOOLONG;
-    if (snprintf(name, PATH_MAX, "%s.XXXXXX", file->path) >= PATH_MAX) {
-        return -1;
-    }
-    return mkstemp(name);
-}
-
 enum exit_code state_file_open(struct state_file *file, const char *path, const char *cluster,
                                const qvt_find_request *request, struct known_routes **out)
 {
     const char *const parts[] = {cluster, request->version, request->range};
     const struct slot_key key = slot_key_make(qvt_slice_text(request->actor_type));
-    char temporary[PATH_MAX];
     struct stat found;
 
     *file = (struct state_file){.path = path};
@@ -91,12 +79,9 @@ enum exit_code state_file_open(struct state_file *file, const char *path, const 
         return report(EXIT_USAGE, "--state \"%s\" is not a regular file", path);
     }
 
-    const int descriptor = make_temporary(file, temporary);
-    if (descriptor < 0) {
+    if (!replace_file_is_possible(path)) {
         return report(EXIT_USAGE, "--state %s cannot be written: %s", path, strerror(errno));
     }
-    (void)close(descriptor);
-    (void)unlink(temporary);
     if (!exists) {
         return EXIT_DONE;
     }
@@ -120,27 +105,20 @@ enum exit_code state_file_open(struct state_file *file, const char *path, const 
 void state_file_save(struct state_file *file, const struct known_routes *known)
 {
     const uint64_t content = hash_known(known, sizeof known->revision);
-    char temporary[PATH_MAX];
     if (content == file->saved) {
         return;
     }
 
     const struct state_file_header header = {FORMAT, file->subject, hash_known(known, 0)};
-    const int descriptor = make_temporary(file, temporary);
-    bool is_saved = descriptor >= 0;
-    if (is_saved) {
-        errno = ENOSPC; /* a short write does not set errno */
-        is_saved =
-            write(descriptor, &header, sizeof header) == (ssize_t)sizeof header &&
-            write(descriptor, known, known_routes_size(known->count)) == (ssize_t)known_routes_size(known->count);
-        is_saved = close(descriptor) == 0 && is_saved && rename(temporary, file->path) == 0;
-    }
+    const struct new_file next = {
+        .head = qvt_slice_make(&header, sizeof header),
+        .body = qvt_slice_make(known, known_routes_size(known->count)),
+        .mode = 0600,
+    };
 
+    const bool is_saved = replace_file(file->path, &next);
     if (!is_saved && !file->has_warned) {
         report_notice("warning: --state %s cannot be written: %s", file->path, strerror(errno));
-    }
-    if (!is_saved && descriptor >= 0) {
-        (void)unlink(temporary);
     }
 
     file->has_warned = !is_saved;

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/file_lock.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/replace_file.h"
 #include "json/writer.h"
 
 static qvt_status format_slots(const struct slots_file *file, int64_t until_ms, struct buf *text)
@@ -39,32 +40,17 @@ static qvt_status format_slots(const struct slots_file *file, int64_t until_ms, 
     return json.status;
 }
 
-/* There is no fsync, because the file means nothing after a crash of the machine. O_EXCL refuses a link that somebody
- * has put in the way. False: errno says why. */
-static bool replace_file(const struct slots_file *file, qvt_slice text)
-{
-    (void)unlink(file->temporary);
-    const int descriptor = open(file->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (descriptor < 0) {
-        return false;
-    }
-
-    errno = ENOSPC; /* a short write does not set errno */
-    const bool is_written = write(descriptor, text.data, text.len) == (ssize_t)text.len;
-    return close(descriptor) == 0 && is_written && rename(file->temporary, file->path) == 0;
-}
-
-/* The caller holds the lock. */
+/* The caller holds the lock. There is no fsync, because the file means nothing after a crash of the machine. */
 static bool write_slots(struct slots_file *file, int64_t until_ms)
 {
     struct buf text = BUF_INIT;
-    const bool is_written = format_slots(file, until_ms, &text) == QVT_OK && replace_file(file, buf_slice(&text));
+    const bool is_written = format_slots(file, until_ms, &text) == QVT_OK &&
+                            replace_file(file->path, &(struct new_file){.body = buf_slice(&text), .mode = 0644});
 
     if (!is_written && !file->has_logged_fault) {
         report_notice("--slots-file: cannot write %s: %s", file->path, strerror(errno));
     }
     if (!is_written) {
-        (void)unlink(file->temporary);
         (void)unlink(file->path);
     }
 
@@ -97,7 +83,6 @@ static bool become_only_writer(struct arena *memory, const char *path)
 
 bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo)
 {
-    const size_t size = strlen(path) + sizeof ".4294967295";
     struct stat found;
     if (stat(path, &found) == 0 && !S_ISREG(found.st_mode)) {
         report_notice("--slots-file: %s is not a regular file", path);
@@ -106,8 +91,6 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
 
     *file = (struct slots_file){.path = path, .silo = silo, .lock = PTHREAD_MUTEX_INITIALIZER};
     file->held = command_alloc(memory, silo->version_count * sizeof *file->held);
-    file->temporary = command_alloc(memory, size);
-    snprintf(file->temporary, size, "%s.%u", path, (unsigned)getpid());
     return become_only_writer(memory, path) && write_slots(file, 0);
 }
 

@@ -11,9 +11,8 @@
 
 struct slots_file {
     const char *path;
-    char *temporary; /* the path of the next version */
     const qvt_silo_options *silo;
-    pthread_mutex_t lock;     /* guards what follows, and both files */
+    pthread_mutex_t lock;     /* guards what follows, and the file */
     bool (*held)[HOME_SLOTS]; /* the slots that the silo holds, for each of its types */
     bool is_frozen;
     bool has_logged_fault;

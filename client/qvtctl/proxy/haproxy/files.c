@@ -2,12 +2,10 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/replace_file.h"
 #include "client/qvtctl/proxy/haproxy/placeholders.h"
 #include "client/qvtctl/proxy/haproxy/templates/embedded.h"
 
@@ -84,20 +82,9 @@ bool files_print_config(FILE *out, const struct haproxy_config *config)
 /* The new file replaces the old one in one step. So HAProxy never reads half of it, and qvtctl follows no link. */
 static bool write_file(const char *path, qvt_slice text)
 {
-    char draft[PATH_MAX + sizeof ".XXXXXX"];
-    snprintf(draft, sizeof draft, "%s.XXXXXX", path);
-    const int file = mkstemp(draft);
-    const bool is_written = file >= 0 && fchmod(file, 0644) == 0 &&
-                            dprintf(file, "%.*s", (int)text.len, (const char *)text.data) > 0 &&
-                            rename(draft, path) == 0;
-
+    const bool is_written = replace_file(path, &(struct new_file){.body = text, .mode = 0644, .ignores_umask = true});
     if (!is_written) {
         report_notice("warning: cannot write %s: %s; HAProxy does not start without it", path, strerror(errno));
-    }
-
-    if (file >= 0) {
-        (void)unlink(draft);
-        (void)close(file);
     }
     return is_written;
 }
