@@ -13,6 +13,7 @@ target_sources(qvtctl_parts PRIVATE
     own_advice.c
     question.c
     redis_link.c
+    redis_slots.c
     replace_file.c
     request.c
     rpcs.c

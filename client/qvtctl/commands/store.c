@@ -17,6 +17,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/cli/redis_link.h"
+#include "client/qvtctl/cli/redis_slots.h"
 #include "client/qvtctl/commands/all.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 #include "qvt/quark/version/v1/change.json.h"
@@ -209,8 +210,18 @@ static enum exit_code open_link(const struct store_redis *redis, const struct se
     return EXIT_DONE;
 }
 
-/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. The host is ? or left out if
- * the node does not know it: then it is the one that was asked. */
+/* If Redis does not tell the address, the host stays. That is the tracker's last guess too. */
+static void ask_for_host(struct redis_link *link, long slot, struct server *server)
+{
+    redisReply *slots = redis_link_ask(link, "CLUSTER SLOTS");
+    const char *ip = redis_slots_find_ip(slots, slot);
+    if (ip != NULL) {
+        (void)snprintf(server->host, sizeof server->host, "%s", ip);
+    }
+    freeReplyObject(slots);
+}
+
+/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. An empty host means the one that was asked. The host ? means a node without a name, which may be on any machine. */
 static bool is_elsewhere(struct redis_link *link, const char *key, struct server *server)
 {
     redisReply *reply = redis_link_ask(link, "EXISTS %s", key);
@@ -221,6 +232,9 @@ static bool is_elsewhere(struct redis_link *link, const char *key, struct server
     if (where != NULL && (where[1] == ':' || strncmp(where, " ?:", 3) == 0)) {
         next = *server;
         next.port = strtol(strchr(where, ':') + 1, NULL, 10);
+        if (where[1] == '?') {
+            ask_for_host(link, strtol(reply->str + 6, NULL, 10), &next);
+        }
     } else {
         moved = where != NULL && read_server(&next, where + 1);
     }

@@ -94,6 +94,9 @@ class UnknownHosts(MembershipCase):
         self.await_write()
         self.assertNotIn(f"host=127.0.0.2 port={owner.port}", self.server.log())
 
+        shown = harness.qvtctl("store", "inspect", "silo/s1", "--redis", f"127.0.0.2:{entry.port}")
+        self.assertEqual((0, ""), (shown.returncode, shown.stderr))
+
 
 if __name__ == "__main__":
     harness.main()
