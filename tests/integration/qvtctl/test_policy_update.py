@@ -14,7 +14,7 @@ class Update(ApplyCase):
         return self.policies()["Order"]
 
     def made_by_set(self, *flags):
-        self.run_ok("policy", "delete", "Other")
+        self.ctl("policy", "delete", "Other")
         self.run_ok("policy", "set", "Other", *flags)
         return self.policies()["Other"]
 

@@ -87,6 +87,7 @@ class Silos(QvtctlTestCase):
 
     def test_clusters_are_apart(self):
         self.register("silo-1", "Order=1.0.0", flags=["--cluster", "blue"])
+        self.run_ok("cluster", "create", "default")
         self.register("silo-2", "Order=1.0.0")
         self.assertEqual("silo-2\n", self.run_ok("silo", "list", "-o", "name"))
         self.assertEqual("silo-1\n", self.run_ok("silo", "list", "--cluster", "blue", "-o", "name"))
@@ -204,7 +205,7 @@ class Policies(QvtctlTestCase):
         self.assertEqual(2, len(self.run_json("policy", "list")["policies"]))
         self.assertEqual("deleted\n", self.run_ok("policy", "delete", "Order"))
         self.assertEqual("BACKWARD", self.rows("policy", "get", "Order")[0][1])
-        self.run_ok("policy", "delete", "Order")
+        self.warns("policy", "delete", "Order")
         self.assertEqual("deleted\n", self.run_ok("policy", "delete"))
         self.assertEqual([["(default)", "STRICT", "ALL", "-", "-", "2", "-"]], self.rows("policy", "get", "Cart"))
 
