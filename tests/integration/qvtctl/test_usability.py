@@ -249,7 +249,7 @@ class Clusters(QvtctlTestCase):
 
     def test_the_variable_sets_the_cluster_and_the_command_line_wins(self):
         self.assertEqual((DONE, ""), self.run_in("blue", "silo register b --address b:1")[::2])
-        self.register("d")
+        self.warns("silo", "register", "d", "--address", "d:1")
         self.assertEqual((DONE, "b\n", ""), self.run_in("blue", "silo list -o name"))
         self.assertEqual((DONE, "d\n", ""), self.run_in("blue", "silo list -o name --cluster default"))
         self.assertEqual((DONE, "d\n", ""), self.run_in("", "silo list -o name"))
@@ -311,7 +311,7 @@ class Names(QvtctlTestCase):
 
     def test_silos_types_and_clusters_are_offered(self):
         self.run_ok("silo", "register", "host:11", "--address", "10.0.0.5:11", "--type", "Order=1.0.0")
-        self.run_ok("silo", "register", "other", "--address", "10.0.0.5:12", "--type", "Cart=1.0.0", "--cluster", "blue")
+        self.warns("silo", "register", "other", "--address", "10.0.0.5:12", "--type", "Cart=1.0.0", "--cluster", "blue")
         self.assertEqual({"host:11"}, self.complete("qvtctl silo get "))
         self.assertEqual({"11"}, self.complete("qvtctl silo get host:1"))
         self.assertEqual({"other"}, self.complete("qvtctl --cluster blue silo drain o"))
