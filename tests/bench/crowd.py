@@ -50,9 +50,10 @@ def waits_behind(bench: Any, one: tracker.Tracker, load: Load) -> tuple[float, f
     return statistics.median(waits), max(waits), max(spent)
 
 
-def print_waits(bench: Any, one: tracker.Tracker, name: str, columns: list[str], load: Load) -> None:
+def print_waits(bench: Any, one: tracker.Tracker, name: str, columns: list[str], load: Load,
+                goal_ms: float = WAIT_GOAL_MS) -> None:
     figures = waits_behind(bench, one, load)
-    note = table.at_most(WAIT_GOAL_MS, figures[-1], "ms of CPU")
+    note = table.at_most(goal_ms, figures[-1], "ms of CPU")
     table.print_row(name, columns, *(f"{figure:.1f}" for figure in figures), note=note)
 
 

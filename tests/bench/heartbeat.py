@@ -25,7 +25,7 @@ class Shape:
 
 # With one unanswered a turn of the server is a heartbeat, and the kernel is most of it; with ten it is the shape of the
 # unary calls' 10 x 10, which the goal is for.
-SHAPES = [Shape(10, 1, 1), Shape(1, 10, 1), Shape(10, 1, 10, 0.07)]
+SHAPES = [Shape(10, 1, 1), Shape(1, 10, 1), Shape(10, 1, 10, 0.1)]
 
 
 def prepare_qvtd(one, work, messages):

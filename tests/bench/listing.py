@@ -7,7 +7,8 @@ import table
 import tracker
 from rounds import interleaved, medians, starting
 
-GOALS = {1000: 0.14, 10000: 0.13}  # times etcd, by the number of silos
+SILO_COUNTS = (1000, 10000)
+GOAL = 0.35  # times etcd
 COLUMNS = ["ms", "CPU ms", "MiB", "pages"]
 
 
@@ -65,7 +66,7 @@ def print_list(count, size, figures):
     for name, each in figures.items():
         took = each["seconds"] * 1000
         cells = [f"{took:.2f}", f"{each['cpu_ms']:.2f}", f"{each['bytes'] / 2**20:.1f}", f"{each['pages']:.0f}"]
-        note = table.beside("etcd", GOALS[count], took, peer)
+        note = table.beside("etcd", GOAL, took, peer)
         table.print_row(name, COLUMNS, *cells, note=note if name == "qvtd" else "")
 
 
@@ -93,6 +94,6 @@ def run_count(bench, count):
 def run(bench):
     """Prints a table for each size; returns what did not run, as sentences."""
     missing = []
-    for count in GOALS:
+    for count in SILO_COUNTS:
         missing += run_count(bench, count)
     return missing

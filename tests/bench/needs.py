@@ -13,6 +13,7 @@ SILOS_OF_BUILD = 50
 TYPES = 10  # of each service
 QUESTIONS = 3  # of each silo
 BUILDS = ("1.0.0", "1.1.0")
+WAIT_GOAL_MS = 16
 
 
 def silo_id(service: int, build: str, number: int) -> str:
@@ -87,7 +88,7 @@ def run(bench: Any) -> list[str]:
 
         table.print_title(f"{SERVICES} services in rollouts: how long a small find waits behind", *columns)
         for name, load in loads(bench, one, work):
-            crowd.print_waits(bench, one, name, columns, load)
+            crowd.print_waits(bench, one, name, columns, load, WAIT_GOAL_MS)
     finally:
         one.stop()
     return []

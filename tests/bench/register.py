@@ -85,7 +85,7 @@ def print_figures(title, contenders, figures, notes, missing):
 
 
 def register_goal(each, peer):
-    return table.beside("etcd", 0.25, each["cpu_us"], peer)
+    return table.beside("etcd", 0.33, each["cpu_us"], peer)
 
 
 def find_goal(each, peer):

@@ -233,7 +233,7 @@ def run(bench):
     """Prints the tables; returns what did not run, as sentences."""
     missing = []
     parts = [register_rows, heartbeat_rows, visible_row]
-    parts += [lambda bench, count=count: original_rows(bench, count) for count in listing.GOALS]
+    parts += [lambda bench, count=count: original_rows(bench, count) for count in listing.SILO_COUNTS]
     for part in parts:
         try:
             part(bench)

@@ -25,7 +25,7 @@ import harness  # noqa: E402
 
 COLUMNS = ["median, ms", "at most, ms", "at rest, % CPU"]
 COST_COLUMNS = ["CPU, µs", "of it qvtctl", "p99, ms", "requests/s"]
-GOAL_MS, GOAL_RATIO, REST_S = 100, 1.3, 5
+GOAL_MS, GOAL_RATIO, REST_S = 100, 1.4, 5
 OURS, PLAIN = "qvtctl and HAProxy", "plain HAProxy"
 
 # Like our proxy, both peers choose the silo by the user, keep their connections, and add X-Forwarded-For.

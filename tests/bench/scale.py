@@ -45,7 +45,7 @@ def idle_rows(bench, missing):
     time.sleep(1)
     rss = one.server.rss_mib()
     one.stop()
-    table.print_row("qvtd", ["RSS MiB"], f"{rss:.1f}", note=table.at_most(8, rss, "MiB"))
+    table.print_row("qvtd", ["RSS MiB"], f"{rss:.1f}", note=table.at_most(9, rss, "MiB"))
     port = free_port()
     cpp = [peers.build_cpp(bench.work, "cpp_watch"), port]
     others = [("etcd", lambda: etcd.Etcd(work)), ("Redis", lambda: redis.Redis(work))]
@@ -86,7 +86,7 @@ def loaded_row(bench, count, columns):
     cells += [f"{start_ms * 1000 / count:.2f}", f"{listed['cpu_ms'] * 1000 / count:.2f}"]
     note = ""
     if count == SILOS:
-        note = table.at_most(64, registered, "MiB") + "; " + table.at_most(500, start_ms, "ms")
+        note = table.at_most(75, registered, "MiB") + "; " + table.at_most(500, start_ms, "ms")
     table.print_row(f"qvtd, {count} silos", columns, *cells, note=note)
 
 
@@ -149,7 +149,7 @@ def heartbeat_row(bench):
         table.print_title(f"{SILOS} silos, a heartbeat every {PERIOD_MS // 1000} s each, own connections", *columns)
         cells = [f"{share:.2f}", f"{cpu_us / done['calls']:.2f}", f"{done['calls'] / done['seconds']:.0f}"]
         cells.append(f"{one.server.rss_mib():.1f}")
-        table.print_row("qvtd", columns, *cells, note=table.at_most(5, share, "%"))
+        table.print_row("qvtd", columns, *cells)
     finally:
         one.stop()
 

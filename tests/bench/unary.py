@@ -136,7 +136,7 @@ def measure_shape(servers, shape, request_file, rounds, seconds, answer_bytes):
 
 def print_shape(shape, figures):
     medians = {name: statistics.median(each.cpu_us) for name, each in figures.items()}
-    print(f"\nunary find, {shape.connections} x {shape.streams} (connections x streams); qvtd must <= 0.8 x nghttpd")
+    print(f"\nunary find, {shape.connections} x {shape.streams} (connections x streams); qvtd must <= 1.3 x raw")
     print(f"{'':16}{'CPU us/call':>12}{'x raw':>8}{'x nghttpd':>11}{'C++ / it':>10}{'calls/s':>10}{'RSS MiB':>9}")
     for name, each in figures.items():
         cpu = medians[name]

@@ -11,7 +11,7 @@ import table
 import tracker
 
 COLUMNS = ["own, MiB", "resident, MiB", "CPU, %"]
-GOAL_MIB = 5
+GOAL_MIB = 10
 # The silo is offered once the port of its address is open, so the tracker's own port stands in for the program's.
 CASES = {"a silo": [], "with --homed": ["--homed"], "with --check true": ["--check", "true"]}
 

@@ -49,7 +49,7 @@ static const char *find_lack(const struct site *site, const struct played_build 
 static void print_results(const struct site *site, const struct outcomes *results, unsigned runs)
 {
     static const char *const TITLES[JUDGES_COUNT] = {"sums alone", "with votes", "with the wait"};
-    unsigned good_kinds = 0, bad_kinds = 0, caught[JUDGES_COUNT] = {0}, rolled_back[JUDGES_COUNT] = {0};
+    unsigned good_kinds = 0, bad_kinds = 0, good_stopped[JUDGES_COUNT] = {0}, bad_stopped[JUDGES_COUNT] = {0};
     printf("Of %u releases, so many are rolled back, freeze and ask, or are stuck after an hour. The wait is that of "
            "requireComparison.\n",
            runs);
@@ -64,15 +64,17 @@ static void print_results(const struct site *site, const struct outcomes *result
         for (size_t judges = 0; judges < JUDGES_COUNT; judges++) {
             const unsigned *counts = results[i].counts[judges], back = counts[OUTCOME_ROLLED_BACK];
             printf("%8u%6u%6u", back, counts[OUTCOME_ASKED], counts[OUTCOME_STALLED]);
-            caught[judges] += lack == NULL && build->is_bad && (back + counts[OUTCOME_ASKED]) * 100 >= runs * 95;
-            rolled_back[judges] += lack == NULL && !build->is_bad ? back : 0;
+            if (lack == NULL) {
+                unsigned *stopped = build->is_bad ? bad_stopped : good_stopped;
+                stopped[judges] += back + counts[OUTCOME_ASKED];
+            }
         }
         printf("%s%s\n", lack == NULL ? "" : "  the log cannot show this: ", lack == NULL ? "" : lack);
     }
     puts("Of the builds that the log can show:");
     for (size_t judges = 0; judges < JUDGES_COUNT; judges++) {
-        printf("  %s, %u of %u bad kinds stop in 95 %% of the runs, and %.1f %% of the good releases are rolled back\n",
-               TITLES[judges], caught[judges], bad_kinds, 100.0 * rolled_back[judges] / good_kinds / runs);
+        printf("  %s, %u of %u bad releases and %u of %u good releases are rolled back or frozen\n", TITLES[judges],
+               bad_stopped[judges], bad_kinds * runs, good_stopped[judges], good_kinds * runs);
     }
 }
 
