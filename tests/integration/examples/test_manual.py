@@ -64,7 +64,7 @@ class Tours(Reader):
         self.assertEqual(self.succeed("build/operations 2>operations.log").splitlines(), [
             "orders-1 serves CartActor 1.4.0", "orders-1 serves OrderActor 2.1.0",
             "actor types of orders-1: 2", "actor types of orders-2: 1", "actor types of orders-c: 2",
-            "orders-2 is compatible", "OrderActor on orders-1: 2.1.0"])
+            "orders-2 is compatible", "CartActor in this process: 1.4.0", "OrderActor on orders-1: 2.1.0"])
 
     def test_a_canary_for_actors_works_when_it_is_pasted_whole(self):
         pasted = list(commands(read("start/actors.md")))
