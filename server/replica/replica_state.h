@@ -67,8 +67,8 @@ struct replica {
     bool wake_asked;
 
     /* commit.c. invariants.c lists what holds for these members. */
-    struct list queue;    /* struct pending: commands that wait for a batch */
-    struct list proposed; /* struct pending: commands that wait for the store's answer */
+    struct list queue;    /* struct pending_command: commands that wait for a batch */
+    struct list proposed; /* struct pending_command: commands that wait for the store's answer */
     int64_t flush_us;     /* when the queue stops waiting; INT64_MAX: it does not wait for a time */
     struct append_delay append_delay;
     struct batch *batch;             /* the changes of `proposed` */

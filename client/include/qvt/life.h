@@ -165,7 +165,8 @@ QVT_API void qvt_silo_crash(qvt_silo *silo);
 QVT_API void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report);
 
 /* Stops the silo, waits until it has ended, and frees it with its client. Deactivations that are unfinished at the
- * deadline go on, as said above. NULL is fine. Not from its callbacks. */
+ * deadline go on, as said above. NULL is fine. Not from its callbacks. Your other threads must have finished with the
+ * silo and its client, unless they work on such a deactivation. */
 QVT_API void qvt_silo_free(qvt_silo *silo);
 
 #ifdef __cplusplus
