@@ -197,8 +197,44 @@ class Tasks(Reader):
         self.follow(read("troubleshooting.md"))
 
     def test_drain(self):
-        self.start_silos(OLD, 1, 2, 3)
-        self.follow(read("tasks/drain.md"))
+        self.start_silos(OLD, 1, 2, 3, 4)
+        self.follow(section(read("tasks/drain.md"), "1. Ask whether the other silos are enough", "Decommission a service"))
+
+    def test_decommission_a_service(self):
+        self.start_silos(OLD, 1)
+        self.succeed("qvtctl policy update orders --keep-current")
+        look, delete = section(read("tasks/drain.md"), "Decommission a service").split("Stop the service's proxy")
+        self.follow(look)
+        self.succeed("! qvtctl service delete orders && kill %2 && wait %2")
+        self.follow(delete)
+        self.assertNotIn("orders", self.succeed("qvtctl services -o name && qvtctl policy list -o name"))
+
+    def test_see_what_runs_and_who_changed_it(self):
+        self.start_silos(OLD, 1)
+        self.succeed("curl -fsS 'localhost:7080/v1/actor-types/OrderActor/compatible-silos?version=1.0.0&caller=checkout'")
+        self.follow(section(read("tasks/monitor.md"), "See which versions are running"))
+
+    def test_undo_a_policy_change(self):
+        undo = section(read("tasks/approve.md"), "Undo a policy change")
+        show = "qvtctl policy list -o json | jq '.policies[] | del(.etag, .modRevision)'"
+        self.succeed("qvtctl policy update orders --steps 1%:10m,25%:approval,100% --keep-current=false")
+        before = self.succeed(show)
+        self.assertIn("steps", before)
+
+        code, output = self.type(block(undo, "sh", "audit"))
+        self.assertNotEqual(code, 0, f"a new policy has no earlier values\n{output}")
+
+        for change in ("update orders --steps 100% --keep-current --max-load 3", "delete orders"):
+            self.succeed(f"qvtctl policy {change}")
+            self.follow(undo)
+            self.assertEqual(before, self.succeed(show))
+
+    def test_turn_off_the_confirmation_prompt(self):
+        self.succeed("qvtctl silo register orders-1 --address 127.0.0.1:11111 --type OrderActor=1.1.0 --ttl 10m")
+        self.succeed("qvtctl policy update OrderActor --mode backward")
+        self.succeed("curl -fsS 'localhost:7080/v1/actor-types/OrderActor/compatible-silos?version=1.0.0&caller=checkout'")
+        self.succeed("! qvtctl policy update OrderActor --mode strict")
+        self.follow(section(read("tasks/ci.md"), "Turn off the confirmation prompt", "If the job rolls back"))
 
     def test_back_up(self):
         self.start_silos(OLD, 1)

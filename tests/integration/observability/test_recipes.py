@@ -132,7 +132,7 @@ class Recipes(harness.TestCase):
             return json.load(answer)["data"]["result"]
 
     def test_a_good_build_turns_green_and_bad_builds_turn_red(self):
-        self.succeeds(block("qvtctl policy update", {"1%:10m": "1%:1s", "100%": "100%:1s"}))
+        self.succeeds(block("qvtctl policy update orders --steps", {"1%:10m": "1%:1s", "100%": "100%:1s"}))
         self.deploy(OLD, OLD_TYPES)
 
         job = self.spawn(f"./release.sh {GOOD}")
