@@ -7,7 +7,7 @@ from pathlib import Path
 
 from manual.navigation import make_navigation
 from manual.pages import DOCS, ROOT, Document, find_broken_links, read_documents, site_name
-from manual.search_entries import add_symptom_words, make_entries
+from manual.search_entries import add_symptom_words, add_task_words, make_entries
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.nav import Navigation
@@ -63,7 +63,7 @@ def on_page_content(_html: str, page: Page, files: Files, **_: object) -> str:
 
 
 def on_post_build(config: MkDocsConfig) -> None:
-    for fault in add_symptom_words(entries):
+    for fault in add_symptom_words(entries) + add_task_words(entries):
         log.warning(fault)
 
     site = Path(config.site_dir)

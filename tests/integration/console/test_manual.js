@@ -34,6 +34,20 @@ const SYMPTOMS = [
   ['System.TypeLoadException: after adding a grain method', 'A call of a new method fails'],
 ];
 
+/** What an operator may type, and how the title of the task begins. */
+const TASKS = [
+  ['how do I reboot a host safely', 'Take a machine out'],
+  ['get rid of an app we no longer need', 'Decommission a service'],
+  ['run qvtctl non-interactively', 'Turn off the confirmation'],
+  ['who changed the policy', 'See who changed'],
+  ['revert my policy edit', 'Undo a policy change'],
+  ['one instance returns errors', 'One silo fails its calls'],
+  ['which build is live', 'See which versions'],
+  ['put a deployment on hold', 'pause a release'],
+  ['switch the automatic rollback off', 'turn off automatic rollbacks'],
+  ['migrate from sqlite to redis', 'From one store to another'],
+];
+
 /**
  * @param {string} root of the repository
  * @param {string} port
@@ -70,6 +84,21 @@ async function search(page, query) {
   return (await page.locator('#hits a').allTextContents()).slice(0, 5);
 }
 
+/**
+ * @param {Page} page
+ * @param {string[][]} questions each with the start of its answer's title
+ * @returns {Promise<string[]>} the questions whose answer is not among the first five hits
+ */
+async function findMissed(page, questions) {
+  const missed = [];
+  for (const [query, answer] of questions) {
+    const titles = await search(page, query);
+    if (!titles.some(title => title.startsWith(answer))) missed.push(query);
+  }
+  console.log(`${missed.length} of ${questions.length} missed:`, missed);
+  return missed;
+}
+
 /** @type {(page: Page, name: string) => Promise<Buffer>} */
 const screenshot = (page, name) => page.screenshot({ path: join(ROOT, `build/manual/${name}.png`) });
 
@@ -87,13 +116,17 @@ const SCENES = {
   },
 
   async 'eight of ten symptoms have their answer among the first five hits'(page) {
-    const missed = [];
-    for (const [query, answer] of SYMPTOMS) {
-      const titles = await search(page, query);
-      if (!titles.some(title => title.startsWith(answer))) missed.push(query);
-    }
-    console.log(`${missed.length} of ${SYMPTOMS.length} missed:`, missed);
+    const missed = await findMissed(page, SYMPTOMS);
     assert.ok(missed.length <= SYMPTOMS.length / 5, missed.join('\n'));
+  },
+
+  async 'each everyday task is among the first five hits'(page) {
+    assert.deepEqual(await findMissed(page, TASKS), []);
+  },
+
+  async 'a task ranks above a symptom that shares only one word with the question'(page) {
+    assert.match((await search(page, 'zombie'))[0], /^Dead processes stay/);
+    assert.match((await search(page, 'zombie jq'))[0], /^Undo a policy change/);
   },
 
   async 'a query may have any characters'(page) {
@@ -157,7 +190,7 @@ test('the served manual', async parent => {
   await parent.test('no request leaves the server or fails', () => assert.deepEqual(faults, []));
 });
 
-test('a broken link, a wrong anchor, an unlisted page and a missing symptom fail the build', async () => {
+test('a broken link, a wrong anchor, an unlisted page and a missing symptom or task fail the build', async () => {
   const root = temporaryFolder();
   for (const name of ['dev', 'tools']) cpSync(join(ROOT, name), join(root, name), { recursive: true });
   mkdirSync(join(root, 'docs'));
@@ -173,4 +206,5 @@ test('a broken link, a wrong anchor, an unlisted page and a missing symptom fail
     'unlisted.md: the index does not list this page',
   ]);
   assert.match(stderr, /symptom_words.txt:\d+: 0 symptoms begin with "A token is refused"/);
+  assert.match(stderr, /task_words.txt:\d+: tasks\/drain names no section/);
 });
