@@ -8,7 +8,8 @@
 
 struct auto_rollout_judge {
     struct world *world;
-    uint32_t allowed[MINORS]; /* The highest share that the steps of the version's rollout have allowed so far. */
+    /* For each version, the highest share that its rollout's steps have allowed, in basis points (1/10,000). */
+    uint32_t allowed[MINORS];
 
     /* The version's rollout was frozen when it was last open. Replacing or undoing it then rejects the version. */
     bool was_frozen[MINORS];
@@ -26,16 +27,16 @@ struct auto_rollout_judge {
 };
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void auto_rollout_judge_append(struct auto_rollout_judge *judge, const struct change *change);
+void auto_rollout_judge_check_change(struct auto_rollout_judge *judge, const struct change *change);
 
 /* Checks that at most one rollout is open. Call it whenever the store's data has changed. */
-void auto_rollout_judge_changed(struct auto_rollout_judge *judge);
+void auto_rollout_judge_check_store(struct auto_rollout_judge *judge);
 
 /* Notes whether the proven version has enough silos for all actors. Call it several times a second. */
 void auto_rollout_judge_turn(struct auto_rollout_judge *judge);
 
 /* Checks that a successful find sends the actor to a version that may have it. */
-void auto_rollout_judge_found(struct auto_rollout_judge *judge, const struct call_args *args,
-                              const struct reply *reply);
+void auto_rollout_judge_check_find(struct auto_rollout_judge *judge, const struct call_args *args,
+                                   const struct reply *reply);
 
 #endif

@@ -15,8 +15,8 @@ static int64_t now(const struct caching_caller *caller)
 
 static void schedule_next_call(struct caching_caller *caller, int64_t most_us)
 {
-    timeline_set(&caller->world->timeline, &caller->next,
-                 now(caller) + dice_between(&caller->world->dice, 0, most_us * caller->world->time_scale));
+    timeline_schedule(&caller->world->timeline, &caller->next,
+                      now(caller) + dice_between(&caller->world->dice, 0, most_us * caller->world->time_scale));
 }
 
 static void cache_answer(struct cached_location *place, const struct reply *reply,
@@ -30,7 +30,7 @@ static void cache_answer(struct cached_location *place, const struct reply *repl
     }
 }
 
-static void on_found(void *data, const struct call_args *args, const struct reply *reply)
+static void on_find_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct caching_caller *caller = data;
     caller->call = NULL;
@@ -39,7 +39,7 @@ static void on_found(void *data, const struct call_args *args, const struct repl
             quark__version__v1__find_compatible_silos_response__unpack(NULL, reply->answer.len, reply->answer.data);
         QVT_ASSERT(answer != NULL);
         cache_answer(&caller->places[caller->actor], reply, answer);
-        upgrade_judge_found(&caller->world->upgrades, args, caller->endpoint, caller->process, reply, answer);
+        upgrade_judge_check_find(&caller->world->upgrades, args, caller->endpoint, caller->process, reply, answer);
         quark__version__v1__find_compatible_silos_response__free_unpacked(answer, NULL);
     }
     schedule_next_call(caller, 2500000);
@@ -54,10 +54,10 @@ static void send_find(struct caching_caller *caller)
     (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", caller->actor);
     caller->endpoint = dice_roll(&world->dice, world->tracker_count);
     caller->process = world->trackers[caller->endpoint].process;
-    caller->call = call_new(world, &world->trackers[caller->endpoint], &args, CALL_TIMEOUT_US, on_found, caller);
+    caller->call = call_new(world, &world->trackers[caller->endpoint], &args, CALL_TIMEOUT_US, on_find_reply, caller);
 }
 
-static void run_next(struct event *event)
+static void call_next_actor(struct event *event)
 {
     struct caching_caller *caller = LIST_ENTRY(event, struct caching_caller, next);
     if (caller->world->is_ending || now(caller) >= caller->stops_us) {
@@ -67,7 +67,7 @@ static void run_next(struct event *event)
     caller->actor = dice_roll(&caller->world->dice, CALLER_ACTORS);
     const struct cached_location *place = &caller->places[caller->actor];
     if (now(caller) < place->until_us) {
-        upgrade_judge_called(&caller->world->upgrades, caller->name, place);
+        upgrade_judge_check_cached_location(&caller->world->upgrades, caller->name, place);
         schedule_next_call(caller, 2500000);
     } else {
         send_find(caller);
@@ -86,6 +86,6 @@ void caching_caller_init(struct caching_caller *caller, struct world *world, uns
         caller->stops_us = now(caller) + dice_between(&world->dice, 10000000, 40000000) * world->time_scale;
     }
 
-    caller->next = (struct event){.index = EVENT_NONE, .run = run_next};
+    caller->next = (struct event){.index = EVENT_NONE, .run = call_next_actor};
     schedule_next_call(caller, 9000000);
 }

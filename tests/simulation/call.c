@@ -267,7 +267,8 @@ static void fill_policy_write(struct call *call)
         quark__version__v1__set_policy_request__init(request);
         call->policy._min_ready_case = QUARK__VERSION__V1__POLICY___MIN_READY_MIN_READY;
         call->policy.min_ready = call->args.port;
-        call->policy.rollout = call->args.shares == NULL ? NULL : upgrade_request_steps(&call->upgrade, &call->args);
+        call->policy.rollout =
+            call->args.shares == NULL ? NULL : upgrade_request_fill_policy(&call->upgrade, &call->args);
         request->actor_type = call->args.key;
         request->policy = &call->policy;
         request->request_id = call->args.request_id;
@@ -281,7 +282,7 @@ static void fill_policy_write(struct call *call)
     }
 }
 
-static void fill_deletion(struct call *call)
+static void fill_cluster_deletion(struct call *call)
 {
     static char name[] = "default";
     Quark__Version__V1__DeleteClusterRequest *request = &call->request.delete_cluster;
@@ -323,7 +324,7 @@ static void fill_request(struct call *call)
     case CALL_HEARTBEAT: fill_heartbeat(call); break;
     case CALL_SET_POLICY:
     case CALL_DELETE_POLICY: fill_policy_write(call); break;
-    case CALL_DELETE_CLUSTER: fill_deletion(call); break;
+    case CALL_DELETE_CLUSTER: fill_cluster_deletion(call); break;
     case CALL_END_MOVES:
     case CALL_MOVE_ACTOR: fill_move(call); break;
     case CALL_GET_SILO:
@@ -362,8 +363,8 @@ static int64_t now(const struct call *call)
 
 static void free_call(struct call *call)
 {
-    timeline_remove(&call->world->timeline, &call->travel);
-    timeline_remove(&call->world->timeline, &call->timeout);
+    timeline_cancel(&call->world->timeline, &call->travel);
+    timeline_cancel(&call->world->timeline, &call->timeout);
     store_state_deinit(&call->at_send);
     protobuf_c_message_free_unpacked(call->decoded, NULL);
     arena_deinit(&call->arena);
@@ -459,7 +460,7 @@ static void finish_call(struct call *call, bool answered)
 {
     struct reply reply = {.status = QVT_DEADLINE_EXCEEDED, .reason = "", .sent_us = call->sent_us};
     call->waited_for = false;
-    timeline_remove(&call->world->timeline, &call->timeout);
+    timeline_cancel(&call->world->timeline, &call->timeout);
     if (answered) {
         reply.status = call->error.status;
         reply.reason = call->error.reason == NULL ? "" : call->error.reason;
@@ -469,11 +470,11 @@ static void finish_call(struct call *call, bool answered)
         }
     }
 
-    log_judge_reply(&call->world->log_judge, &call->args, &reply, &call->at_send);
+    log_judge_check_reply(&call->world->log_judge, &call->args, &reply, &call->at_send);
     call->on_end(call->data, &call->args, &reply);
 }
 
-static void run_timeout(struct event *event)
+static void on_timeout(struct event *event)
 {
     struct call *call = LIST_ENTRY(event, struct call, timeout);
     finish_call(call, false);
@@ -506,7 +507,7 @@ static void arrive_at_tracker(struct call *call)
 
     call->process = tracker->process;
     if (!tracker_is_responsive(tracker)) {
-        timeline_set(&call->world->timeline, &call->travel, tracker->link.stopped_until_us);
+        timeline_schedule(&call->world->timeline, &call->travel, tracker->link.stopped_until_us);
         return;
     }
 
@@ -515,7 +516,7 @@ static void arrive_at_tracker(struct call *call)
     tracker_check_mirror(tracker);
 }
 
-static void run_travel(struct event *event)
+static void on_arrival(struct event *event)
 {
     struct call *call = LIST_ENTRY(event, struct call, travel);
     if (call->stage == STAGE_TO_TRACKER) {
@@ -543,10 +544,10 @@ static void send_answer(struct call *call)
     }
 
     call->stage = STAGE_TO_CLIENT;
-    timeline_set(&world->timeline, &call->travel, now(call) + world_delay_us(world, call->tracker->index));
+    timeline_schedule(&world->timeline, &call->travel, now(call) + world_tracker_delay_us(world, call->tracker->index));
 }
 
-static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t count)
+static void on_handler_reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t count)
 {
     struct call *call = (struct call *)unary;
     for (size_t i = 0; i < count; i++) {
@@ -556,14 +557,14 @@ static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t count)
     send_answer(call);
 }
 
-static void fail(qvt_rpc_unary *unary, const qvt_error *error)
+static void on_handler_error(qvt_rpc_unary *unary, const qvt_error *error)
 {
     struct call *call = (struct call *)unary;
     call->error = *error;
     send_answer(call);
 }
 
-static void *alloc(qvt_rpc_unary *unary, size_t size)
+static void *allocate_for_handler(qvt_rpc_unary *unary, size_t size)
 {
     return arena_alloc(&((struct call *)unary)->arena, size);
 }
@@ -586,13 +587,14 @@ static void drop_timeout(struct event *event)
 struct call *call_new(struct world *world, struct tracker *tracker, const struct call_args *args, int64_t timeout_us,
                       call_on_end on_end, void *data)
 {
-    static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "simulation"};
+    static const qvt_rpc_unary_carrier CARRIER = {on_handler_reply, on_handler_error, allocate_for_handler,
+                                                  "simulation"};
     struct call *call = calloc(1, sizeof *call);
     QVT_ASSERT(call != NULL);
 
     call->unary.carrier = &CARRIER;
-    call->travel = (struct event){.index = EVENT_NONE, .run = run_travel, .drop = drop_travel};
-    call->timeout = (struct event){.index = EVENT_NONE, .run = run_timeout, .drop = drop_timeout};
+    call->travel = (struct event){.index = EVENT_NONE, .run = on_arrival, .drop = drop_travel};
+    call->timeout = (struct event){.index = EVENT_NONE, .run = on_timeout, .drop = drop_timeout};
     call->world = world;
     call->tracker = tracker;
     call->args = *args;
@@ -605,8 +607,9 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
     fill_request(call);
     store_state_init(&call->at_send, world, &call->args);
 
-    timeline_set(&world->timeline, &call->travel, now(call) + args->late_us + world_delay_us(world, tracker->index));
-    timeline_set(&world->timeline, &call->timeout, now(call) + timeout_us);
+    timeline_schedule(&world->timeline, &call->travel,
+                      now(call) + args->late_us + world_tracker_delay_us(world, tracker->index));
+    timeline_schedule(&world->timeline, &call->timeout, now(call) + timeout_us);
     return call;
 }
 
@@ -614,7 +617,7 @@ void call_cancel(struct call *call)
 {
     if (call != NULL && call->waited_for) {
         call->waited_for = false;
-        timeline_remove(&call->world->timeline, &call->timeout);
+        timeline_cancel(&call->world->timeline, &call->timeout);
         free_if_unused(call);
     }
 }

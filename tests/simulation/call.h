@@ -17,28 +17,28 @@ struct tracker;
 /* The methods. The order matters to call_is_write, upgrade_request_handles and store_state_init. Traces print these
  * values as numbers. */
 enum call_kind {
-    CALL_REGISTER,
-    CALL_VERSIONS,
-    CALL_UPDATE,
-    CALL_UNREGISTER,
-    CALL_HEARTBEAT,
-    CALL_SET_POLICY,
-    CALL_DELETE_POLICY,
-    CALL_DELETE_CLUSTER,
-    CALL_END_MOVES,
-    CALL_MOVE_ACTOR,
-    CALL_START_ROLLOUT,
-    CALL_CONTROL_ROLLOUT,
-    CALL_CONTROL_BUILD,
-    CALL_DRAIN,
-    CALL_CANCEL_DRAIN,
-    CALL_GET_SILO,
-    CALL_GET_POLICY,
-    CALL_FIND,
-    CALL_CHECK_STOP,
-    CALL_LIST_VERSIONS,
-    CALL_LIST_SERVICES,
-    CALL_CHECK_READY
+    CALL_REGISTER = 0,
+    CALL_VERSIONS = 1,
+    CALL_UPDATE = 2,
+    CALL_UNREGISTER = 3,
+    CALL_HEARTBEAT = 4,
+    CALL_SET_POLICY = 5,
+    CALL_DELETE_POLICY = 6,
+    CALL_DELETE_CLUSTER = 7,
+    CALL_END_MOVES = 8,
+    CALL_MOVE_ACTOR = 9,
+    CALL_START_ROLLOUT = 10,
+    CALL_CONTROL_ROLLOUT = 11,
+    CALL_CONTROL_BUILD = 12,
+    CALL_DRAIN = 13,
+    CALL_CANCEL_DRAIN = 14,
+    CALL_GET_SILO = 15,
+    CALL_GET_POLICY = 16,
+    CALL_FIND = 17,
+    CALL_CHECK_STOP = 18,
+    CALL_LIST_VERSIONS = 19,
+    CALL_LIST_SERVICES = 20,
+    CALL_CHECK_READY = 21
 };
 
 #define ACTOR_CALL_BUCKETS 10u
@@ -59,20 +59,20 @@ struct encoded_claim {
 /* The arguments of a call. Each method reads only the members that it needs. */
 struct call_args {
     enum call_kind kind;
-    char key[16]; /* The silo id, actor type or service that the call is about. */
-    uint8_t instance[16];
+    char key[16];         /* The silo id, actor type or service that the call is about. */
+    uint8_t instance[16]; /* The random id of the silo's process. */
     struct encoded_claim claim;
     uint64_t held; /* The incarnation that a registering silo had before, or 0. */
     char held_store_id[STORE_ID_LEN + 1u];
     uint64_t incarnation;
-    uint32_t ttl_ms;
+    uint32_t ttl_ms;     /* The length of the silo's lease. */
     unsigned types;      /* A bit mask of actor types: 1 is type A, and 2 is type B. */
     unsigned minor;      /* Selects the version 1.MINOR.0. If `service` is set, it is the number of a build instead. */
     const char *service; /* The name of the silo's service, or NULL. */
     uint32_t port;       /* The silo's port. CALL_SET_POLICY sends this value as min_ready. */
-    char if_match[POSITION_TEXT_MAX];
-    char request_id[24];          /* Empty if the request has no id. */
-    struct position min_position; /* The oldest state that a read accepts. Revision 0 accepts any. */
+    char if_match[POSITION_TEXT_MAX]; /* The etag that the record must have, or "". */
+    char request_id[24];              /* Empty if the request has no id. */
+    struct position min_position;     /* The oldest state that a read accepts. Revision 0 accepts any. */
     bool linearizable;
     bool is_empty;   /* The silo has no actors left. */
     int scheduling;  /* The Scheduling value that an update sets, or 0 to leave it. */
@@ -81,8 +81,8 @@ struct call_args {
 
     /* The next members are for homes. CALL_MOVE_ACTOR moves actor_id to the silo in `key`. If `key` is empty, it
      * cancels the move. */
-    int homed; /* The value of the enum Homed for all actor types of the silo. */
-    bool has_lapsed;
+    int homed;       /* The value of the enum Homed for all actor types of the silo. */
+    bool has_lapsed; /* The silo reports that its last lease has run out. */
     int64_t late_us; /* An extra network delay for this request. */
 
     /* An encoded request that supplies the claims, moves or load. It must stay valid until call_new returns. */
@@ -91,17 +91,17 @@ struct call_args {
     /* The next members are for the methods in upgrade_request.h. */
     bool is_careful; /* Makes a drain careful, or a rollback gradual. */
     bool is_forced;
-    bool is_by_release;
-    bool has_version; /* The find asks for the version in `minor`. */
-    bool is_strict;   /* The find accepts no later version. */
-    int action;       /* A value of RolloutAction or BuildAction. */
-    uint32_t step_ms; /* The duration of each step of a rollout, or the timeout of a drain. */
+    bool is_by_release; /* The drain comes from `qvtctl release`. */
+    bool has_version;   /* The find asks for the version in `minor`. */
+    bool is_strict;     /* The find accepts no later version. */
+    int action;         /* A value of RolloutAction or BuildAction. */
+    uint32_t step_ms;   /* The duration of each step of a rollout, or the timeout of a drain. */
 
     /* The share of each step, in basis points. With NULL, a rollout gets default shares, and a policy gets no steps. */
     const uint32_t *shares;
 
-    bool rolls_back; /* The tracker rolls a bad version back instead of freezing its rollout. */
-    bool keeps_current;
+    bool rolls_back;    /* The tracker rolls a bad version back instead of freezing its rollout. */
+    bool keeps_current; /* Sets keep_current in the rollout policy. */
     char caller[8];
     char asking_silo[8]; /* The id of the calling silo, if `caller` is not that id. */
     char actor_id[8];
@@ -113,12 +113,12 @@ struct reply {
     const char *reason; /* The error's reason, or "". It is never NULL. */
     struct position position;
     uint64_t incarnation;
-    uint32_t remaining_ms;
+    uint32_t remaining_ms;        /* The time left on the silo's lease. */
     char etag[POSITION_TEXT_MAX]; /* The etag of the returned record, or "". */
-    int64_t sent_us;
-    bool stale;       /* The tracker has marked the answer as possibly out of date. */
-    int drain_phase;  /* The silo's drain phase, in the answer to a heartbeat. */
-    qvt_slice answer; /* The whole encoded response. */
+    int64_t sent_us;              /* When the client sent the request. */
+    bool stale;                   /* The tracker has marked the answer as possibly out of date. */
+    int drain_phase;              /* The silo's drain phase, in the answer to a heartbeat. */
+    qvt_slice answer;             /* The whole encoded response. */
     struct encoded_claim claim;
 };
 

@@ -13,7 +13,7 @@
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 /* A tracker that can reach the store must restore a lost decision within this time, even if messages are lost. */
 #define PUT_BACK_US INT64_C(15000000)
@@ -55,17 +55,18 @@ static void remove_earlier_starts(struct decision_judge *judge, unsigned minor)
 {
     for (size_t i = judge->count; i-- > 0;) {
         const struct decision *decision = &judge->decisions[i];
-        if (decision->kind == DECISION_START && !decision->is_stored && release_minor(decision->subject) < minor) {
+        if (decision->kind == DECISION_START && !decision->is_stored &&
+            release_parse_minor(decision->subject) < minor) {
             judge->decisions[i] = judge->decisions[--judge->count];
         }
     }
 }
 
-static void follow_rollout(struct decision_judge *judge, const struct change *change, const struct image *image)
+static void note_rollout_decisions(struct decision_judge *judge, const struct change *change, const struct image *image)
 {
     const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
-    if (release_starts_rollout(&judge->world->release, change, image)) {
-        remove_earlier_starts(judge, release_minor((const char *)target.data));
+    if (release_is_rollout_start(&judge->world->release, change, image)) {
+        remove_earlier_starts(judge, release_parse_minor((const char *)target.data));
         add_decision(judge, DECISION_START, target);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_PAUSED || change->event == CHANGE_EVENT_ROLLOUT_FROZEN) {
         add_decision(judge, DECISION_STOP, target);
@@ -78,7 +79,7 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
 }
 
 /* Tracks cordons and drains. Silos in pods never call UpdateSilo, so each such request comes from the operator. */
-static void follow_silo(struct decision_judge *judge, const struct change *change, struct image *image)
+static void note_cordon_or_drain(struct decision_judge *judge, const struct change *change, struct image *image)
 {
     struct mirror_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
@@ -99,31 +100,32 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
 }
 
 /* Notes the builds that this record newly rejects. An operator can reject a build that has no rollout. */
-static void follow_rejection(struct decision_judge *judge, const struct image *image)
+static void note_rejected_builds(struct decision_judge *judge, const struct image *image)
 {
     const service_message *service = image_message(image);
     const service_message *before =
-        image_message(store_model_record(&judge->world->store, RECORD_KIND_SERVICE, image_key(image)));
+        image_message(store_model_find_record(&judge->world->store, RECORD_KIND_SERVICE, image_key(image)));
     char subject[sizeof judge->decisions[0].subject];
 
     for (unsigned build = 0; build < TEAM_BUILDS; build++) {
-        if (team_standing(service, build) == STANDING_REJECTED && team_standing(before, build) != STANDING_REJECTED) {
+        if (team_build_standing(service, build) == STANDING_REJECTED &&
+            team_build_standing(before, build) != STANDING_REJECTED) {
             (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build, service->name);
             add_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
         }
     }
 }
 
-void decision_judge_append_services(struct decision_judge *judge, const struct change *change)
+void decision_judge_note_rejections(struct decision_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (change->event == CHANGE_EVENT_BUILD_REJECTED && image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
-            follow_rejection(judge, change->puts[i]);
+            note_rejected_builds(judge, change->puts[i]);
         }
 
         const rollout_message *rollout =
             image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT ? image_message(change->puts[i]) : NULL;
-        if (rollout == NULL || rollout->target_build == NULL || change_restores(change)) {
+        if (rollout == NULL || rollout->target_build == NULL || change_restores_records(change)) {
             continue;
         }
 
@@ -145,29 +147,30 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     struct mirror_silo silo;
     if (decision->kind == DECISION_REJECTION) {
         const struct image *image =
-            store_model_record(store, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
+            store_model_find_record(store, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
         return image != NULL &&
-               team_standing(image_message(image), (unsigned)(decision->subject[0] - 'a')) == STANDING_REJECTED;
+               team_build_standing(image_message(image), (unsigned)(decision->subject[0] - 'a')) == STANDING_REJECTED;
     }
 
     if (decision->kind == DECISION_CORDON) {
-        struct image *image = store_model_record(store, RECORD_KIND_SILO, subject);
+        struct image *image = store_model_find_record(store, RECORD_KIND_SILO, subject);
         return image != NULL && silo_view_parse(&silo, image) == QVT_OK &&
                silo.operator_scheduling == SCHEDULING_CORDONED;
     }
 
     if (decision->kind == DECISION_DRAIN) {
-        return drain_is_open(drain_view(store_model_record(store, RECORD_KIND_DRAIN, subject)).phase);
+        return drain_is_open(drain_view(store_model_find_record(store, RECORD_KIND_DRAIN, subject)).phase);
     }
 
-    const rollout_message *rollout = release_rollout_to(&judge->world->release, release_minor(decision->subject));
+    const rollout_message *rollout =
+        release_find_rollout_to(&judge->world->release, release_parse_minor(decision->subject));
     if (rollout == NULL || decision->kind == DECISION_START) {
         return rollout != NULL;
     }
 
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (state == ROLLOUT_STATE_ROLLED_BACK) {
-        const Quark__Version__V1__ActorTypeState *type = release_type_state(&judge->world->release);
+        const Quark__Version__V1__ActorTypeState *type = release_find_type_state(&judge->world->release);
         return type != NULL && (type->basis_points == 0 || type->overflows || type->rollout == PLACEMENT_OVERFLOW ||
                                 strcmp(type->target_version, decision->subject) != 0);
     }
@@ -177,7 +180,8 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
 
 /* ---- which trackers know a decision ---- */
 
-static bool has_seen(const struct decision_judge *judge, const struct tracker *tracker, const struct position *position)
+static bool has_tracker_seen(const struct decision_judge *judge, const struct tracker *tracker,
+                             const struct position *position)
 {
     const struct change *last = history_at(&judge->world->store.primary.history, tracker->head.revision);
     return tracker->up && last != NULL && position_equal(&last->position, &tracker->head) &&
@@ -189,14 +193,14 @@ void decision_judge_before_data_loss(struct decision_judge *judge)
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         decision->lost_us = now(judge);
         for (unsigned i = 0; decision->is_stored && i < judge->world->tracker_count; i++) {
-            if (has_seen(judge, &judge->world->trackers[i], &decision->position)) {
+            if (has_tracker_seen(judge, &judge->world->trackers[i], &decision->position)) {
                 decision->processes[i] = judge->world->trackers[i].process;
             }
         }
     }
 }
 
-void decision_judge_changed(struct decision_judge *judge)
+void decision_judge_check_store(struct decision_judge *judge)
 {
     const struct position *head = &judge->world->store.primary.head;
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
@@ -250,7 +254,7 @@ bool decision_judge_shares_are_due(const struct decision_judge *judge, int64_t s
 
 /* Rule: if the store has lost a pause, freeze or rollback that a tracker can restore, no rollout starts or advances
  * until it is restored. */
-static void check_step(struct decision_judge *judge)
+static void check_rollout_may_advance(struct decision_judge *judge)
 {
     for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         bool stops = decision->kind == DECISION_STOP || decision->kind == DECISION_ROLLBACK;
@@ -260,20 +264,20 @@ static void check_step(struct decision_judge *judge)
     }
 }
 
-void decision_judge_append(struct decision_judge *judge, const struct change *change)
+void decision_judge_check_change(struct decision_judge *judge, const struct change *change)
 {
     if (change->event == CHANGE_EVENT_ROLLOUT_STEPPED || change->event == CHANGE_EVENT_ROLLOUT_COMPLETED) {
-        check_step(judge);
+        check_rollout_may_advance(judge);
     }
 
     for (size_t i = 0; i < change->put_count; i++) {
-        if (release_starts_rollout(&judge->world->release, change, change->puts[i])) {
-            check_step(judge);
+        if (release_is_rollout_start(&judge->world->release, change, change->puts[i])) {
+            check_rollout_may_advance(judge);
         }
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
-            follow_rollout(judge, change, change->puts[i]);
+            note_rollout_decisions(judge, change, change->puts[i]);
         }
-        follow_silo(judge, change, change->puts[i]);
+        note_cordon_or_drain(judge, change, change->puts[i]);
     }
 }
 
@@ -282,7 +286,7 @@ static bool is_drain_of_ended_silo(const struct decision_judge *judge, const str
 {
     const struct deployment *deployment = &judge->world->release.deployment;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (pod_runs(pod) && strcmp(pod->silo.id, decision->subject) == 0) {
+        if (pod_is_running(pod) && strcmp(pod->silo.id, decision->subject) == 0) {
             return false;
         }
     }

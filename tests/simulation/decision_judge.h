@@ -24,7 +24,7 @@ enum decision_kind {
 struct decision {
     enum decision_kind kind;
     char subject[16]; /* A silo id, a rollout's target version, or a build's letter followed by its service. */
-    bool is_stored;
+    bool is_stored;   /* The store's records reflect the decision now. */
 
     /* The store lost the decision's change. is_stored may still be true because of an earlier, equal decision. */
     bool was_lost;
@@ -44,20 +44,20 @@ struct decision_judge {
     /* When each tracker was last down, suspended or cut off from the store. */
     int64_t hindered_us[DECISION_JUDGE_TRACKERS];
 
-    uint64_t put_back;
+    uint64_t put_back; /* How many lost decisions trackers have restored. */
 };
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void decision_judge_append(struct decision_judge *judge, const struct change *change);
+void decision_judge_check_change(struct decision_judge *judge, const struct change *change);
 
-/* Replaces decision_judge_append in a story of services, where the judge tracks only the rejections of builds. */
-void decision_judge_append_services(struct decision_judge *judge, const struct change *change);
+/* Replaces decision_judge_check_change in a story of services, where the judge tracks only the rejections of builds. */
+void decision_judge_note_rejections(struct decision_judge *judge, const struct change *change);
 
 /* Notes which trackers know each decision. Call it before the store fails over or is emptied. */
 void decision_judge_before_data_loss(struct decision_judge *judge);
 
 /* Checks that no decision has vanished without a loss of data. Call it whenever the store's data has changed. */
-void decision_judge_changed(struct decision_judge *judge);
+void decision_judge_check_store(struct decision_judge *judge);
 
 /* Returns whether some tracker has had enough time to adapt the builds' shares to an event at since_us. A tracker's
  * time starts again after each fault that hinders it. */

@@ -24,7 +24,7 @@ static int64_t now(const struct deployment *deployment)
     return deployment->world->timeline.now_us;
 }
 
-static int64_t soon_us(struct deployment *deployment)
+static int64_t pick_start_time_us(struct deployment *deployment)
 {
     return now(deployment) + dice_between(&deployment->world->dice, 500000, 3000000);
 }
@@ -35,7 +35,7 @@ static unsigned version_bit(unsigned minor)
     return 1u << minor;
 }
 
-static bool is_member(const struct pod *pod, unsigned versions)
+static bool is_pod_of_versions(const struct pod *pod, unsigned versions)
 {
     return pod->exists && !pod->is_deleted && (version_bit(pod->silo.minor) & versions) != 0;
 }
@@ -44,31 +44,31 @@ static struct pod_set count_pods(const struct deployment *deployment, unsigned v
 {
     struct pod_set set = {0, 0};
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        set.all += is_member(pod, versions);
-        set.ready += is_member(pod, versions) && pod->is_ready;
+        set.all += is_pod_of_versions(pod, versions);
+        set.ready += is_pod_of_versions(pod, versions) && pod->is_ready;
     }
     return set;
 }
 
-bool pod_runs(const struct pod *pod)
+bool pod_is_running(const struct pod *pod)
 {
     return pod->exists && !pod->is_deleted && pod->silo.state != SILO_DOWN;
 }
 
-unsigned deployment_running(const struct deployment *deployment, unsigned minor)
+unsigned deployment_count_running(const struct deployment *deployment, unsigned minor)
 {
     unsigned count = 0;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        count += pod_runs(pod) && pod->silo.minor == minor;
+        count += pod_is_running(pod) && pod->silo.minor == minor;
     }
     return count;
 }
 
-unsigned deployment_running_all(const struct deployment *deployment)
+unsigned deployment_count_all_running(const struct deployment *deployment)
 {
     unsigned count = 0;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        count += pod_runs(pod);
+        count += pod_is_running(pod);
     }
     return count;
 }
@@ -76,18 +76,18 @@ unsigned deployment_running_all(const struct deployment *deployment)
 static void note_harm(const struct pod *pod)
 {
     if (pod->silo.service == NULL) {
-        release_judge_pod_harmed(&pod->silo.world->releases, pod);
+        release_judge_note_pod_harmed(&pod->silo.world->releases, pod);
     } else if (pod->silo.world->has_services) {
-        service_judge_pod_harmed(&pod->silo.world->services, pod);
+        service_judge_note_pod_harmed(&pod->silo.world->services, pod);
     }
 }
 
-struct silo *deployment_pick_victim(struct deployment *deployment)
+struct silo *deployment_pick_silo_and_note_harm(struct deployment *deployment)
 {
-    unsigned count = deployment->is_harmed ? deployment_running_all(deployment) : 0;
+    unsigned count = deployment->is_harmed ? deployment_count_all_running(deployment) : 0;
     unsigned skipped = count == 0 ? 0 : dice_roll(&deployment->world->dice, count);
     for (struct pod *pod = deployment->pods; count > 0 && pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (pod_runs(pod) && skipped-- == 0) {
+        if (pod_is_running(pod) && skipped-- == 0) {
             note_harm(pod);
             return &pod->silo;
         }
@@ -108,7 +108,7 @@ bool deployment_is_done(const struct deployment *deployment)
 
 /* ---- one pod ---- */
 
-static uint64_t take_whole(double *due)
+static uint64_t take_integer_part(double *due)
 {
     uint64_t whole = (uint64_t)*due;
     *due -= (double)whole;
@@ -118,15 +118,15 @@ static uint64_t take_whole(double *due)
 uint64_t pod_take_calls(struct pod *pod, double share)
 {
     pod->calls_due += share * CALLS_A_TURN;
-    return take_whole(&pod->calls_due);
+    return take_integer_part(&pod->calls_due);
 }
 
-void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow)
+void pod_serve_calls(struct pod *pod, double share, double failure_rate, bool is_slow)
 {
     struct actor_calls *counted = &pod->silo.counted;
     const uint64_t calls = pod_take_calls(pod, share);
     pod->failures_due += (double)calls * failure_rate;
-    const uint64_t failed = take_whole(&pod->failures_due);
+    const uint64_t failed = take_integer_part(&pod->failures_due);
     counted->ok += calls - failed;
     counted->failed += failed;
     counted->buckets[is_slow ? SLOW_BUCKET : FAST_BUCKET] += calls;
@@ -139,7 +139,7 @@ void pod_answer_calls(struct pod *pod, uint64_t calls)
 }
 
 /* If the tracker does not answer, the pod's readiness stays unchanged. */
-static void on_probed(void *data, const struct call_args *args, const struct reply *reply)
+static void on_readiness_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct pod *pod = data;
     bool was_ready = pod->is_ready;
@@ -153,7 +153,7 @@ static void on_probed(void *data, const struct call_args *args, const struct rep
     }
 
     if (pod->is_ready && !was_ready) {
-        release_judge_pod_ready(&pod->silo.world->releases, pod, reply->sent_us);
+        release_judge_note_pod_ready(&pod->silo.world->releases, pod, reply->sent_us);
     }
 
     if (pod->is_ready != was_ready) {
@@ -167,7 +167,7 @@ static void probe_readiness(struct deployment *deployment, struct pod *pod)
     struct call_args args = {.kind = CALL_CHECK_READY};
     memcpy(args.key, pod->silo.id, sizeof args.key);
     pod->probes_us = now(deployment) + PROBE_EVERY_US;
-    pod->probe = call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_probed, pod);
+    pod->probe = call_new(world, world_pick_tracker(world), &args, CALL_TIMEOUT_US, on_readiness_reply, pod);
 }
 
 static void supervise_pod(struct deployment *deployment, struct pod *pod)
@@ -185,10 +185,10 @@ static void supervise_pod(struct deployment *deployment, struct pod *pod)
     if (pod->is_deleted) {
         pod->exists = false;
     } else if (pod->starts_us == INT64_MAX) {
-        pod->starts_us = soon_us(deployment);
+        pod->starts_us = pick_start_time_us(deployment);
     } else if (pod->starts_us <= now(deployment)) {
         pod->starts_us = pod->crashes_us = INT64_MAX;
-        if (release_can_start(&deployment->world->release, pod->silo.minor)) {
+        if (release_version_can_start(&deployment->world->release, pod->silo.minor)) {
             silo_start(&pod->silo);
         }
     }
@@ -214,7 +214,7 @@ static void delete_pod(struct deployment *deployment, unsigned versions)
 {
     struct pod *chosen = NULL;
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (is_member(pod, versions) && (chosen == NULL || !pod->is_ready)) {
+        if (is_pod_of_versions(pod, versions) && (chosen == NULL || !pod->is_ready)) {
             chosen = pod;
         }
     }
@@ -222,7 +222,7 @@ static void delete_pod(struct deployment *deployment, unsigned versions)
     QVT_ASSERT(chosen != NULL);
     if (deployment->world->has_version_callers && !deployment->keeps_other_images &&
         count_pods(deployment, version_bit(chosen->silo.minor)).all == 1) {
-        need_judge_last_pod(&deployment->world->needs, chosen);
+        need_judge_check_last_pod_deletion(&deployment->world->needs, chosen);
     }
 
     world_trace(deployment->world, "pod %s is deleted", chosen->silo.id);

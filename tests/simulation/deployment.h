@@ -16,15 +16,15 @@ struct pod {
     bool is_deleted; /* The pod is terminating, and its silo unregisters. */
     bool is_ready;
     bool has_been_ready;
-    bool was_purged;    /* A tracker has deleted the record that said that the pod was ready. */
-    int64_t refused_us; /* When the last refused readiness check was sent. */
-    unsigned refusals;  /* How many readiness checks in a row were refused. */
-    int64_t starts_us;  /* When the next process starts, or INT64_MAX if no start is planned. */
-    int64_t probes_us;  /* When the next readiness check is due. */
-    struct call *probe; /* The readiness check in flight, or NULL. */
-    int64_t crashes_us; /* When a flaw makes the process crash, or INT64_MAX. */
-    double calls_due;   /* The fraction of a call that is carried over to the next turn. */
-    double failures_due;
+    bool was_purged;     /* A tracker has deleted the record that said that the pod was ready. */
+    int64_t refused_us;  /* When the last refused readiness check was sent. */
+    unsigned refusals;   /* How many readiness checks in a row were refused. */
+    int64_t starts_us;   /* When the next process starts, or INT64_MAX if no start is planned. */
+    int64_t probes_us;   /* When the next readiness check is due. */
+    struct call *probe;  /* The readiness check in flight, or NULL. */
+    int64_t crashes_us;  /* When a flaw makes the process crash, or INT64_MAX. */
+    double calls_due;    /* The fraction of a call that is carried over to the next turn. */
+    double failures_due; /* The same for failed calls. */
 };
 
 struct deployment {
@@ -33,12 +33,12 @@ struct deployment {
     unsigned minor;      /* The version or build of the image. Changing it replaces the pods. */
     const char *service; /* The service under which the silos register, or NULL. */
     unsigned types;      /* The actor types of the silos, as a bit mask like call_args.types. */
-    unsigned replicas;
+    unsigned replicas;   /* How many pods the deployment wants. */
     unsigned replicas_max;
-    unsigned max_surge;
-    unsigned max_unavailable;
-    unsigned created;
-    uint32_t ttl_ms;
+    unsigned max_surge;       /* How many pods an update may add beyond `replicas`. */
+    unsigned max_unavailable; /* By how many ready pods an update may fall below `replicas`. */
+    unsigned created;         /* The number in the silo id of the newest pod. */
+    uint32_t ttl_ms;          /* The length of the silos' leases. */
 
     /* Models plain processes without Kubernetes: old images run until deployment_stop_image ends them. */
     bool keeps_other_images;
@@ -58,20 +58,20 @@ void deployment_turn(struct deployment *deployment);
 /* Deletes all pods of the image. */
 void deployment_stop_image(struct deployment *deployment, unsigned minor);
 
-/* These functions count the pods for which pod_runs is true, of one version or of all versions. */
-unsigned deployment_running(const struct deployment *deployment, unsigned minor);
-unsigned deployment_running_all(const struct deployment *deployment);
+/* These functions count the pods for which pod_is_running is true, of one version or of all versions. */
+unsigned deployment_count_running(const struct deployment *deployment, unsigned minor);
+unsigned deployment_count_all_running(const struct deployment *deployment);
 
 /* Returns whether the pod has a process and is not terminating. */
-bool pod_runs(const struct pod *pod);
+bool pod_is_running(const struct pod *pod);
 
-/* Picks a random running pod for a fault, informs the judges, and returns the pod's silo. Returns NULL if no pod runs,
- * or if is_harmed is false. */
-struct silo *deployment_pick_victim(struct deployment *deployment);
+/* Picks a random running pod for a fault, a cordon or a drain, and returns its silo. Tells the judges that the pod is
+ * harmed, so they accept that trackers count a crash. Returns NULL if no pod runs, or if is_harmed is false. */
+struct silo *deployment_pick_silo_and_note_harm(struct deployment *deployment);
 
 /* Lets the pod serve `share` (0 to 1) of one turn's calls. Failures are spread evenly, so that chance never makes a
  * good version look bad. */
-void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow);
+void pod_serve_calls(struct pod *pod, double share, double failure_rate, bool is_slow);
 
 /* Adds this many fast, successful calls to the pod's next report. */
 void pod_answer_calls(struct pod *pod, uint64_t calls);

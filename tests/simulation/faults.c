@@ -10,24 +10,24 @@
 static void schedule_next_fault(struct faults *faults)
 {
     struct world *world = faults->world;
-    timeline_set(&world->timeline, &faults->next,
-                 world->timeline.now_us + dice_between(&world->fault_dice, 0, 2 * faults->mean_interval_us));
+    timeline_schedule(&world->timeline, &faults->next,
+                      world->timeline.now_us + dice_between(&world->fault_dice, 0, 2 * faults->mean_interval_us));
 }
 
-static struct tracker *any_tracker(struct world *world)
+static struct tracker *pick_victim_tracker(struct world *world)
 {
     return &world->trackers[dice_roll(&world->fault_dice, world->tracker_count)];
 }
 
 /* Returns a random silo, or NULL if faults may not hit any silo now. Do not call it in a story with homes, which uses
  * world->homed_silos. */
-static struct silo *any_silo(struct world *world)
+static struct silo *pick_victim_silo(struct world *world)
 {
     if (world->has_release) {
-        return deployment_pick_victim(&world->release.deployment);
+        return deployment_pick_silo_and_note_harm(&world->release.deployment);
     }
     if (world->has_teams) {
-        return deployment_pick_victim(&world->teams[dice_roll(&world->fault_dice, TEAMS)].deployment);
+        return deployment_pick_silo_and_note_harm(&world->teams[dice_roll(&world->fault_dice, TEAMS)].deployment);
     }
     return &world->silos[dice_roll(&world->fault_dice, world->silo_count)];
 }
@@ -41,7 +41,7 @@ static void heal_network(struct world *world)
     world->faults.healed_us = world->timeline.now_us;
 }
 
-static void run_heal(struct event *event)
+static void on_heal_timer(struct event *event)
 {
     struct faults *faults = LIST_ENTRY(event, struct faults, heal);
     world_trace(faults->world, "the network is whole again");
@@ -50,8 +50,8 @@ static void run_heal(struct event *event)
 
 static void schedule_healing(struct world *world)
 {
-    timeline_set(&world->timeline, &world->faults.heal,
-                 world->timeline.now_us + dice_between(&world->fault_dice, 50000, 9000000));
+    timeline_schedule(&world->timeline, &world->faults.heal,
+                      world->timeline.now_us + dice_between(&world->fault_dice, 50000, 9000000));
 }
 
 static void cut_all_from_store(struct world *world)
@@ -63,7 +63,7 @@ static void cut_all_from_store(struct world *world)
 
 static void cut_tracker_from_store(struct world *world)
 {
-    struct tracker *tracker = any_tracker(world);
+    struct tracker *tracker = pick_victim_tracker(world);
     world_trace(world, "%s is cut from the store", tracker->name);
     tracker->link.cut = true;
     schedule_healing(world);
@@ -99,7 +99,7 @@ static void fail_over(struct world *world)
     world->is_loss_unnoticed |= world->store.primary.head.revision < before;
 
     for (unsigned i = 0; i < world->tracker_count; i++) {
-        store_link_reconnect(&world->trackers[i].link);
+        store_link_note_reconnect(&world->trackers[i].link);
     }
 
     world_trace(world, "the store fails over: %llu changes are lost",
@@ -114,7 +114,7 @@ static void empty_store(struct world *world)
     decision_judge_before_data_loss(&world->decisions);
 
     world->store.lost_us = world->timeline.now_us;
-    store_model_empty(&world->store);
+    store_model_lose_all_data(&world->store);
     world->is_loss_unnoticed = false;
     log_judge_after_data_loss(&world->log_judge);
 }
@@ -123,7 +123,7 @@ static void empty_store(struct world *world)
 static void maybe_kill_tracker(struct world *world)
 {
     if (dice_per_mille(&world->fault_dice, 500)) {
-        tracker_kill(any_tracker(world), dice_between(&world->fault_dice, 10000, 3000000));
+        tracker_kill(pick_victim_tracker(world), dice_between(&world->fault_dice, 10000, 3000000));
     }
 }
 
@@ -143,10 +143,12 @@ static void harm_store(struct world *world)
 
 static void harm_tracker(struct world *world)
 {
-    struct tracker *tracker = any_tracker(world);
+    struct tracker *tracker = pick_victim_tracker(world);
     switch (dice_roll(&world->fault_dice, 4)) {
     case 0: tracker_kill(tracker, dice_between(&world->fault_dice, 10000, 5000000)); break;
-    case 1: tracker_stop(tracker, world->timeline.now_us + dice_between(&world->fault_dice, 10000, 12000000)); break;
+    case 1:
+        tracker_suspend_until(tracker, world->timeline.now_us + dice_between(&world->fault_dice, 10000, 12000000));
+        break;
     default: cut_tracker_from_store(world); break;
     }
 }
@@ -158,7 +160,7 @@ static void harm_silo(struct world *world)
         return;
     }
 
-    struct silo *silo = any_silo(world);
+    struct silo *silo = pick_victim_silo(world);
     if (silo == NULL) {
         return;
     }
@@ -166,8 +168,8 @@ static void harm_silo(struct world *world)
     switch (dice_roll(&world->fault_dice, 3)) {
     case 0: silo_kill(silo, dice_between(&world->fault_dice, 10000, 9000000)); break;
     case 1:
-        silo_stop(silo,
-                  world->timeline.now_us + dice_between(&world->fault_dice, 100000, 3000 * (int64_t)silo->ttl_ms));
+        silo_suspend_until(silo, world->timeline.now_us +
+                                     dice_between(&world->fault_dice, 100000, 3000 * (int64_t)silo->ttl_ms));
         break;
     default: silo_kill(silo, 1000); break;
     }
@@ -186,7 +188,7 @@ static void harm_client(struct world *world)
             watch_client_disconnect(watch);
         }
     } else {
-        watch_client_stall(watch, world->timeline.now_us + dice_between(&world->fault_dice, 100000, 8000000));
+        watch_client_stall_until(watch, world->timeline.now_us + dice_between(&world->fault_dice, 100000, 8000000));
     }
 }
 
@@ -228,7 +230,7 @@ static const struct fault_kind *pick_fault_kind(struct world *world)
     return kind;
 }
 
-static void run_next_fault(struct event *event)
+static void inject_next_fault(struct event *event)
 {
     struct faults *faults = LIST_ENTRY(event, struct faults, next);
     pick_fault_kind(faults->world)->inject(faults->world);
@@ -239,18 +241,18 @@ void faults_init(struct faults *faults, struct world *world)
 {
     *faults = (struct faults){.world = world};
     faults->mean_interval_us = dice_between(&world->fault_dice, 200000, 3000000) * world->time_scale;
-    faults->next = (struct event){.index = EVENT_NONE, .run = run_next_fault};
-    faults->heal = (struct event){.index = EVENT_NONE, .run = run_heal};
-    timeline_set(&world->timeline, &faults->next,
-                 world->timeline.now_us + dice_between(&world->fault_dice, 2000000, 8000000));
+    faults->next = (struct event){.index = EVENT_NONE, .run = inject_next_fault};
+    faults->heal = (struct event){.index = EVENT_NONE, .run = on_heal_timer};
+    timeline_schedule(&world->timeline, &faults->next,
+                      world->timeline.now_us + dice_between(&world->fault_dice, 2000000, 8000000));
 }
 
 void faults_end(struct faults *faults)
 {
     struct world *world = faults->world;
     world_trace(world, "calm");
-    timeline_remove(&world->timeline, &faults->next);
-    timeline_remove(&world->timeline, &faults->heal);
+    timeline_cancel(&world->timeline, &faults->next);
+    timeline_cancel(&world->timeline, &faults->heal);
     heal_network(world);
 
     world->loss_per_mille = 0;

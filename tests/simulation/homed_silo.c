@@ -34,7 +34,8 @@ static int64_t now_us(void *silo)
 
 static void schedule_between(struct homed_silo *silo, struct event *event, int64_t least_us, int64_t most_us)
 {
-    timeline_set(&silo->world->timeline, event, now_us(silo) + dice_between(&silo->world->dice, least_us, most_us));
+    timeline_schedule(&silo->world->timeline, event,
+                      now_us(silo) + dice_between(&silo->world->dice, least_us, most_us));
 }
 
 bool homed_silo_is_responsive(const struct homed_silo *silo)
@@ -42,7 +43,7 @@ bool homed_silo_is_responsive(const struct homed_silo *silo)
     return silo->host != NULL && silo->stopped_until_us <= silo->world->timeline.now_us;
 }
 
-static bool postpone_if_stopped(struct homed_silo *silo, struct event *event)
+static bool postpone_if_suspended(struct homed_silo *silo, struct event *event)
 {
     int64_t left_us = silo->stopped_until_us - now_us(silo);
     if (left_us > 0) {
@@ -68,7 +69,7 @@ void homed_silo_wake(void *data)
     }
 }
 
-static void end_move(void *data, const struct move_name *move, enum proto_move_failure failure)
+static void queue_move_end_report(void *data, const struct move_name *move, enum proto_move_failure failure)
 {
     struct buf *ends = &((struct homed_silo *)data)->ends;
     size_t mark;
@@ -80,7 +81,7 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
     QVT_ASSERT(is_written);
 }
 
-static void report_reached(void *data, const char *actor_type, uint64_t target)
+static void queue_peer_reached_report(void *data, const char *actor_type, uint64_t target)
 {
     const qvt_status status = wire_put_varint(&((struct homed_silo *)data)->ends, REQUEST_REACHED, target);
     (void)actor_type;
@@ -88,7 +89,7 @@ static void report_reached(void *data, const char *actor_type, uint64_t target)
     homed_silo_wake(data);
 }
 
-static void note_call(void *data, struct host_outcome *outcome)
+static void count_successful_call(void *data, struct host_outcome *outcome)
 {
     ((struct homed_silo *)data)->world->homes.calls += !outcome->call.failed;
 }
@@ -112,17 +113,17 @@ static void send_ended_moves(struct homed_silo *silo)
     }
 }
 
-static void run_work(struct event *event)
+static void run_host_work(struct event *event)
 {
     struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, work);
-    if (postpone_if_stopped(silo, event)) {
+    if (postpone_if_suspended(silo, event)) {
         return;
     }
 
     while (host_work(silo->host)) {}
     int64_t next_us = host_advance(silo->host);
     if (next_us != INT64_MAX) {
-        timeline_set(&silo->world->timeline, event, next_us);
+        timeline_schedule(&silo->world->timeline, event, next_us);
     }
 
     if (host_work(silo->host)) {
@@ -163,7 +164,7 @@ static void on_record(void *data, const char *store_id, const Quark__Version__V1
 
 /* ---- the lease ---- */
 
-static void take_registration(struct homed_silo *silo, const struct reply *reply)
+static void apply_registration_reply(struct homed_silo *silo, const struct reply *reply)
 {
     world_trace(silo->world, "%s has incarnation %" PRIu64 " in %.4s", silo->self.key, reply->incarnation,
                 reply->position.store_id);
@@ -175,7 +176,7 @@ static void take_registration(struct homed_silo *silo, const struct reply *reply
 }
 
 /* Renews the host's lease. A draining silo leaves when it holds no more slots, or when the drain has timed out. */
-static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
+static void apply_heartbeat_reply(struct homed_silo *silo, const struct reply *reply)
 {
     silo->is_registered =
         host_renewed(silo->host, reply->position.store_id, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
@@ -189,7 +190,7 @@ static void take_heartbeat(struct homed_silo *silo, const struct reply *reply)
     }
 }
 
-static void on_answer(void *data, const struct call_args *args, const struct reply *reply)
+static void on_tracker_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct homed_silo *silo = data;
     silo->call = NULL;
@@ -203,11 +204,12 @@ static void on_answer(void *data, const struct call_args *args, const struct rep
     } else if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
         silo->endpoint = dice_roll(&silo->world->dice, silo->world->tracker_count);
     } else if (reply->status != QVT_OK) {
-        world_broken(silo->world, "%s is refused: %s %s", args->key, qvt_status_text(reply->status), reply->reason);
+        world_report_broken_rule(silo->world, "%s is refused: %s %s", args->key, qvt_status_text(reply->status),
+                                 reply->reason);
     } else if (args->kind == CALL_REGISTER) {
-        take_registration(silo, reply);
+        apply_registration_reply(silo, reply);
     } else {
-        take_heartbeat(silo, reply);
+        apply_heartbeat_reply(silo, reply);
     }
 
     bool is_well = reply->status == QVT_OK && silo->is_registered && !silo->is_leaving;
@@ -221,9 +223,15 @@ static void on_answer(void *data, const struct call_args *args, const struct rep
 static void start_process(struct homed_silo *silo)
 {
     struct world *world = silo->world;
-    const struct host_driver driver = {&silo->clock,         homed_silo_wake, homed_silo_send,
-                                       homed_silo_ping,      end_move,        report_reached,
-                                       homes_judge_returned, note_call,       silo};
+    const struct host_driver driver = {&silo->clock,
+                                       homed_silo_wake,
+                                       homed_silo_send_chunk,
+                                       homed_silo_ping,
+                                       queue_move_end_report,
+                                       queue_peer_reached_report,
+                                       homes_judge_note_returned_message,
+                                       count_successful_call,
+                                       silo};
     qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
     options.types = &world->homes.type;
     options.type_count = 1;
@@ -271,7 +279,7 @@ static qvt_status write_load(const struct homed_silo *silo, struct buf *request)
     return wire_close(request, report);
 }
 
-/* Every third process is unhealthy for 10 s in each half minute, until the faults end. */
+/* One process in three is unhealthy for 10 s in each half minute, until the faults end. */
 static qvt_status write_health(struct homed_silo *silo, struct buf *request)
 {
     const bool is_unhealthy =
@@ -283,11 +291,11 @@ static qvt_status write_health(struct homed_silo *silo, struct buf *request)
     return wire_close(request, health);
 }
 
-static void run_next_call(struct event *event)
+static void send_next_call(struct event *event)
 {
     struct homed_silo *silo = LIST_ENTRY(event, struct homed_silo, next_call);
     struct buf encoded = BUF_INIT;
-    if (postpone_if_stopped(silo, event)) {
+    if (postpone_if_suspended(silo, event)) {
         return;
     }
 
@@ -305,7 +313,8 @@ static void run_next_call(struct event *event)
     if (kind == CALL_REGISTER) {
         silo->self.has_lapsed = host_registers(silo->host);
         qvt_status status = host_write_claims(silo->host, REQUEST_HOMES, &encoded);
-        /* Every second process has a lock file, which proves that its predecessor has ended. */
+        /* A real silo may have a lock file, which proves that its previous process has ended. The model sends that
+         * proof if the number of the process is even, so that stories cover both cases. */
         if (status == QVT_OK && silo->process % 2 == 0) {
             status = wire_put_bytes(&encoded, REQUEST_ENDED_INSTANCES,
                                     qvt_slice_make(silo->predecessor, sizeof silo->predecessor));
@@ -320,7 +329,7 @@ static void run_next_call(struct event *event)
     struct call_args args = silo->self;
     args.kind = kind;
     args.encoded = buf_slice(&encoded);
-    silo->call = call_tracker(silo, &args, on_answer);
+    silo->call = call_tracker(silo, &args, on_tracker_reply);
     buf_deinit(&encoded);
 }
 
@@ -332,7 +341,7 @@ void homed_silo_kill(struct homed_silo *silo, int64_t down_us)
     silo->host = NULL;
     silo->call = NULL;
     silo->stopped_until_us = 0;
-    timeline_remove(&silo->world->timeline, &silo->work);
+    timeline_cancel(&silo->world->timeline, &silo->work);
     schedule_between(silo, &silo->next_call, down_us, down_us);
 }
 
@@ -350,7 +359,7 @@ void homed_silo_harm(struct homed_silo *silo)
     default:
         world_trace(world, "%s is stopped for %" PRId64 " ms", silo->self.key, for_us / 1000);
         silo->stopped_until_us = now_us(silo) + for_us;
-        watch_client_stall(silo->watch, silo->stopped_until_us);
+        watch_client_stall_until(silo->watch, silo->stopped_until_us);
         break;
     }
 }
@@ -363,8 +372,8 @@ void homed_silo_init(struct homed_silo *silo, struct world *world, unsigned inde
         .clock = {now_us, now_us, silo},
         .self = {.types = 1, .port = 1 + index, .homed = (int)world->homes.type.without_lease},
         .endpoint = index % world->tracker_count,
-        .next_call = {.index = EVENT_NONE, .run = run_next_call},
-        .work = {.index = EVENT_NONE, .run = run_work},
+        .next_call = {.index = EVENT_NONE, .run = send_next_call},
+        .work = {.index = EVENT_NONE, .run = run_host_work},
     };
     (void)snprintf(silo->self.key, sizeof silo->self.key, "s%u", index);
     silo->watch->on_record = on_record;

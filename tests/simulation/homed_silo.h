@@ -19,13 +19,13 @@ struct homed_silo {
     uint8_t predecessor[16]; /* The instance id of the previous process. */
     bool is_registered;
     bool is_leaving;
-    unsigned endpoint;
+    unsigned endpoint;         /* The index of the tracker that the silo calls. */
     int64_t stopped_until_us;  /* The process is suspended until this time. */
     int64_t isolated_until_us; /* The silo cannot reach other silos until this time. */
     struct buf ends;           /* The encoded moves for the next EndMovesRequest. */
     struct call *call;         /* The registration, heartbeat or unregistration in flight, or NULL. */
     struct event next_call;    /* Sends the next such call, and starts a process first if none runs. */
-    struct event work;
+    struct event work;         /* Lets the host run its actors. */
 };
 
 /* Initializes a silo that starts by itself within 6 s. world->watches[index] must be initialized first. */
@@ -47,7 +47,7 @@ void homed_silo_wake(void *silo);
 
 /* Sends a chunk to the silo with the incarnation `target`, as host_driver.send requires. The network may delay or lose
  * the chunk and its answer, and may deliver duplicates seconds later. */
-void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk);
+void homed_silo_send_chunk(void *silo, uint64_t target, const struct chunk *chunk);
 
 /* Pings the silo with the incarnation `target`, as host_driver.ping requires. */
 void homed_silo_ping(void *silo, uint64_t target);

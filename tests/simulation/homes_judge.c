@@ -12,7 +12,7 @@
 #include "client/lib/host/homes/state.h"
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 enum { SEND_EVERY_US = 100000, ACTORS_A_ROUND = 8, TIMER_MS = 1000, RECENT_US = 2500000, LOAD_REST_US = 60000000 };
 
@@ -21,17 +21,17 @@ static int64_t now_us(const struct homes_judge *judge)
     return judge->world->timeline.now_us;
 }
 
-/* Returns false if an unnoticed loss of data excuses two owners of a slot. The excuse then lasts for the whole story,
+/* Returns true if an unnoticed loss of data excuses two owners of a slot. The excuse then lasts for the whole story,
  * so call this only after finding a violation. */
-static bool is_store_sound(struct homes_judge *judge)
+static bool excuse_by_unnoticed_loss(struct homes_judge *judge)
 {
     judge->acted_on_unnoticed_loss |= judge->world->is_loss_unnoticed;
-    return !judge->acted_on_unnoticed_loss;
+    return judge->acted_on_unnoticed_loss;
 }
 
-static bool promises_one_owner(struct homes_judge *judge)
+static bool must_have_one_owner(struct homes_judge *judge)
 {
-    return judge->type.without_lease == QVT_WITHOUT_LEASE_STOP && is_store_sound(judge);
+    return judge->type.without_lease == QVT_WITHOUT_LEASE_STOP && !excuse_by_unnoticed_loss(judge);
 }
 
 /* ---- the actors ---- */
@@ -41,7 +41,7 @@ static struct homes_judge *judge_of(const qvt_homed_actor *actor)
     return &((struct homed_silo *)actor->data)->world->homes;
 }
 
-static struct stored_actor *stored_of(const qvt_homed_actor *actor)
+static struct stored_actor *stored_state_of(const qvt_homed_actor *actor)
 {
     return &judge_of(actor)->actors[strtoul(actor->actor_id, NULL, 10)];
 }
@@ -50,28 +50,29 @@ static qvt_status restore_actor(qvt_homed_actor *actor, const qvt_homed_state *s
 {
     actor->object = malloc(sizeof(uint64_t));
     QVT_ASSERT(actor->object != NULL);
-    memcpy(actor->object, state != NULL ? (const void *)state->bytes.data : &stored_of(actor)->etag, sizeof(uint64_t));
+    memcpy(actor->object, state != NULL ? (const void *)state->bytes.data : &stored_state_of(actor)->etag,
+           sizeof(uint64_t));
     judge_of(actor)->arrivals += state != NULL;
     return state != NULL ? QVT_OK : qvt_homed_set_timer(actor, "tick", TIMER_MS, TIMER_MS);
 }
 
 /* Writes to the simulated database. Rules: the actor's state includes every acknowledged write, and a new owner has a
  * higher term than the previous one. */
-static qvt_status write_effect(const qvt_homed_actor *actor)
+static qvt_status write_to_database(const qvt_homed_actor *actor)
 {
     const struct homed_silo *silo = actor->data;
     struct homes_judge *judge = judge_of(actor);
-    struct stored_actor *stored = stored_of(actor);
+    struct stored_actor *stored = stored_state_of(actor);
     uint64_t *etag = actor->object;
 
     if (*etag != stored->etag) {
-        if (promises_one_owner(judge)) {
+        if (must_have_one_owner(judge)) {
             BROKEN(judge, "actor %s runs on %s without an acknowledged effect", actor->actor_id, silo->self.key);
         }
         return QVT_ABORTED;
     }
 
-    if (actor->term < stored->term + (silo->process != stored->process) && promises_one_owner(judge)) {
+    if (actor->term < stored->term + (silo->process != stored->process) && must_have_one_owner(judge)) {
         BROKEN(judge, "actor %s runs on %s under the term %" PRIu64 ", after %" PRIu64, actor->actor_id, silo->self.key,
                actor->term, stored->term);
     }
@@ -83,7 +84,7 @@ static qvt_status write_effect(const qvt_homed_actor *actor)
 }
 
 /* Rule: the host hands each message's context back to the application only once. */
-static void answer_message(struct homes_judge *judge, struct sent_message *sent)
+static void mark_answered_once(struct homes_judge *judge, struct sent_message *sent)
 {
     if (sent->is_answered) {
         BROKEN(judge, "message %td is answered twice", sent - judge->messages);
@@ -96,13 +97,13 @@ static void answer_message(struct homes_judge *judge, struct sent_message *sent)
 static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message *message)
 {
     struct homes_judge *judge = judge_of(actor);
-    struct stored_actor *stored = stored_of(actor);
+    struct stored_actor *stored = stored_state_of(actor);
     uint32_t number;
     if (message->context != NULL) {
-        answer_message(judge, message->context);
+        mark_answered_once(judge, message->context);
     }
 
-    QVT_TRY(write_effect(actor));
+    QVT_TRY(write_to_database(actor));
     if (message->timer != NULL) {
         stored->ticked_us = now_us(judge);
         return QVT_OK;
@@ -110,7 +111,7 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
 
     memcpy(&number, message->bytes.data, sizeof number);
     struct sent_message *sent = &judge->messages[number];
-    if ((sent->is_handled || number < stored->last_message[sent->process]) && promises_one_owner(judge)) {
+    if ((sent->is_handled || number < stored->last_message[sent->process]) && must_have_one_owner(judge)) {
         BROKEN(judge, "actor %s handles message %" PRIu32 " %s", actor->actor_id, number,
                sent->is_handled ? "twice" : "out of order");
     }
@@ -128,30 +129,30 @@ static qvt_status save_actor(qvt_homed_actor *actor)
     if (!world->faults_are_over && dice_per_mille(&world->dice, 50)) {
         return QVT_UNAVAILABLE;
     }
-    QVT_TRY(write_effect(actor));
+    QVT_TRY(write_to_database(actor));
     return qvt_homed_pack(actor, &(qvt_homed_state){.bytes = qvt_slice_make(actor->object, sizeof(uint64_t))});
 }
 
-static void end_actor(qvt_homed_actor *actor)
+static void free_actor(qvt_homed_actor *actor)
 {
     free(actor->object);
 }
 
-void homes_judge_returned(void *silo, const qvt_returned_message *message, uint64_t holder)
+void homes_judge_note_returned_message(void *silo, const qvt_returned_message *message, uint64_t holder)
 {
     struct sent_message *sent = message->context;
     (void)holder;
     if (sent == NULL) {
         return; /* The message moved here with its actor, and the original silo has already returned its context. */
     }
-    answer_message(&((struct homed_silo *)silo)->world->homes, sent);
+    mark_answered_once(&((struct homed_silo *)silo)->world->homes, sent);
     sent->has_travelled = message->has_travelled;
 }
 
 /* ---- slots ---- */
 
 /* Rule: at most one silo with a valid lease runs the actors of a slot. Returns how many slots have such a silo. */
-static uint32_t check_owners(struct homes_judge *judge, bool is_end)
+static uint32_t check_and_count_owned_slots(struct homes_judge *judge, bool is_end)
 {
     const struct world *world = judge->world;
     const struct homed_silo *owners[HOME_SLOTS] = {NULL};
@@ -167,7 +168,7 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
             if (!slot_runs_actors(&slots[i])) {
                 continue;
             }
-            if (owners[i] != NULL && (is_end || is_store_sound(judge))) {
+            if (owners[i] != NULL && (is_end || !excuse_by_unnoticed_loss(judge))) {
                 BROKEN(judge, "%s and %s both hold slot %" PRIu32, owners[i]->self.key, silo->self.key, i);
             }
             owned += owners[i] == NULL;
@@ -178,7 +179,7 @@ static uint32_t check_owners(struct homes_judge *judge, bool is_end)
 }
 
 /* Rule: balancing by load or health does not move a pinned slot, or a slot that it has moved in the last minute. */
-static void check_balance(struct homes_judge *judge, const struct home_slot *before, const struct home_slot *now)
+static void check_balancing_move(struct homes_judge *judge, const struct home_slot *before, const struct home_slot *now)
 {
     const bool begins = before->target == 0 && now->target != 0 && now->term == before->term;
     if (!begins || now->counts_for == 0 || now->is_pinned || now->is_cancelled) {
@@ -191,9 +192,9 @@ static void check_balance(struct homes_judge *judge, const struct home_slot *bef
 }
 
 /* Rule: the terms of a slot only grow. The slot's holder or target changes only together with a higher term. */
-static void check_block(struct homes_judge *judge, const struct change *change, const struct image *image)
+static void check_slot_changes(struct homes_judge *judge, const struct change *change, const struct image *image)
 {
-    const struct image *old = store_model_record(&judge->world->store, RECORD_KIND_HOMES, image_key(image));
+    const struct image *old = store_model_find_record(&judge->world->store, RECORD_KIND_HOMES, image_key(image));
     struct home_slot before[HOME_BLOCK_SLOTS], now[HOME_BLOCK_SLOTS];
     bool is_read = home_block_read(old == NULL ? qvt_slice_make(NULL, 0) : image_value(old), before) &&
                    home_block_read(image_value(image), now);
@@ -202,7 +203,7 @@ static void check_block(struct homes_judge *judge, const struct change *change, 
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         /* A registration only restores moves that the store has lost. The judge checked those when they began. */
         if (change->event != CHANGE_EVENT_SILO_REGISTERED) {
-            check_balance(judge, &before[i], &now[i]);
+            check_balancing_move(judge, &before[i], &now[i]);
         }
         bool has_other_silos = now[i].holder != before[i].holder || now[i].target != before[i].target;
         if (has_other_silos ? !home_slot_is_newer(&now[i], &before[i]) : home_slot_is_newer(&before[i], &now[i])) {
@@ -212,12 +213,12 @@ static void check_block(struct homes_judge *judge, const struct change *change, 
     }
 }
 
-void homes_judge_append(struct homes_judge *judge, const struct change *change)
+void homes_judge_check_change(struct homes_judge *judge, const struct change *change)
 {
     judge->acted_on_unnoticed_loss |= judge->world->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_HOMES) {
-            check_block(judge, change, change->puts[i]);
+            check_slot_changes(judge, change, change->puts[i]);
         }
     }
 }
@@ -237,19 +238,19 @@ static void send_message(struct homes_judge *judge, struct homed_silo *silo, uin
     homed_silo_wake(silo);
 }
 
-static void run_next(struct event *event)
+static void check_owners_and_send_messages(struct event *event)
 {
     struct homes_judge *judge = LIST_ENTRY(event, struct homes_judge, next);
     struct world *world = judge->world;
     uint32_t first = (uint32_t)(now_us(judge) / SEND_EVERY_US * ACTORS_A_ROUND % HOMES_ACTORS);
-    (void)check_owners(judge, false);
+    (void)check_and_count_owned_slots(judge, false);
 
     for (unsigned i = 0; i < world->silo_count; i++) {
         for (uint32_t k = 0; k < ACTORS_A_ROUND && homed_silo_is_responsive(&world->homed_silos[i]); k++) {
             send_message(judge, &world->homed_silos[i], first + k);
         }
     }
-    timeline_set(&world->timeline, event, now_us(judge) + SEND_EVERY_US);
+    timeline_schedule(&world->timeline, event, now_us(judge) + SEND_EVERY_US);
 }
 
 void homes_judge_init(struct homes_judge *judge, struct world *world)
@@ -257,16 +258,16 @@ void homes_judge_init(struct homes_judge *judge, struct world *world)
     qvt_without_lease without_lease =
         dice_per_mille(&world->dice, 850) ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
     judge->world = world;
-    judge->type = (qvt_homed_type){HOMED_TYPE, without_lease, restore_actor, handle_message, save_actor, end_actor};
-    judge->next = (struct event){.index = EVENT_NONE, .run = run_next};
-    timeline_set(&world->timeline, &judge->next, now_us(judge));
+    judge->type = (qvt_homed_type){HOMED_TYPE, without_lease, restore_actor, handle_message, save_actor, free_actor};
+    judge->next = (struct event){.index = EVENT_NONE, .run = check_owners_and_send_messages};
+    timeline_schedule(&world->timeline, &judge->next, now_us(judge));
 }
 
 /* Rules: in the end every slot has one owner, every actor gets messages and its timer, and no move has lost a
  * message. */
-void homes_judge_end(struct homes_judge *judge)
+void homes_judge_check_end(struct homes_judge *judge)
 {
-    uint32_t owned = check_owners(judge, true);
+    uint32_t owned = check_and_count_owned_slots(judge, true);
     if (owned < HOME_SLOTS) {
         BROKEN(judge, "only %" PRIu32 " slots have an owner when nothing is wrong", owned);
     }

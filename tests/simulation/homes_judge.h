@@ -12,22 +12,22 @@
 
 /* An actor's state in the application's simulated database. */
 struct stored_actor {
-    uint64_t etag; /* Grows by one with each write of the actor. */
-    uint64_t term;
+    uint64_t etag;    /* Grows by one with each write of the actor. */
+    uint64_t term;    /* The term of the last writer. Each new owner of a slot gets a higher term. */
     uint64_t process; /* The process that wrote last. */
 
     /* For each process, the number of the last handled message that was posted there. */
     uint32_t last_message[HOMES_PROCESSES];
 
-    int64_t handled_us;
-    int64_t ticked_us;
+    int64_t handled_us; /* When the actor last handled a message. */
+    int64_t ticked_us;  /* When the actor's timer last fired. */
 };
 
 struct sent_message {
     uint8_t process;
     bool is_handled;
-    bool is_answered; /* The host has passed the message's context to `handle` or `on_returned`. */
-    bool has_travelled;
+    bool is_answered;   /* The host has passed the message's context to `handle` or `on_returned`. */
+    bool has_travelled; /* The message has moved to another silo with its actor. */
 };
 
 struct homes_judge {
@@ -36,7 +36,7 @@ struct homes_judge {
     struct stored_actor actors[HOMES_ACTORS];
     struct sent_message messages[HOMES_MESSAGES];
     uint32_t message_count;
-    uint64_t processes;
+    uint64_t processes;     /* How many silo processes have started. */
     bool may_lose_messages; /* The story has faults, or a drain has timed out. */
 
     /* Trackers acted before they noticed a loss of data. From then on, the judge allows two owners of a slot. */
@@ -54,13 +54,13 @@ struct homes_judge {
 void homes_judge_init(struct homes_judge *judge, struct world *world);
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void homes_judge_append(struct homes_judge *judge, const struct change *change);
+void homes_judge_check_change(struct homes_judge *judge, const struct change *change);
 
 /* Notes a message that the host returns unhandled. It is the callback host_driver.give_back, and `silo` is a struct
  * homed_silo. */
-void homes_judge_returned(void *silo, const qvt_returned_message *message, uint64_t holder);
+void homes_judge_note_returned_message(void *silo, const qvt_returned_message *message, uint64_t holder);
 
 /* Checks that all slots have owners, all actors run, and no message is lost. Call it at the end of a story. */
-void homes_judge_end(struct homes_judge *judge);
+void homes_judge_check_end(struct homes_judge *judge);
 
 #endif

@@ -14,7 +14,7 @@
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 static struct token_log *find_log(struct log_judge *judge, const char *store_id)
 {
@@ -26,7 +26,7 @@ static struct token_log *find_log(struct log_judge *judge, const char *store_id)
     return NULL;
 }
 
-static const struct lost_change *find_lost(const struct log_judge *judge, const struct position *position)
+static const struct lost_change *find_lost_change(const struct log_judge *judge, const struct position *position)
 {
     for (size_t i = 0; i < judge->lost_count; i++) {
         if (position_equal(&judge->lost[i].position, position)) {
@@ -42,7 +42,7 @@ void log_judge_init(struct log_judge *judge, struct world *world)
     judge->world = world;
 }
 
-void log_judge_conditional_write(struct log_judge *judge, const struct call_args *args)
+void log_judge_note_conditional_write(struct log_judge *judge, const struct call_args *args)
 {
     struct condition *condition = &judge->conditions[judge->condition_next++ % LOG_JUDGE_CONDITIONS];
     memcpy(condition->request_id, args->request_id, sizeof condition->request_id);
@@ -60,7 +60,7 @@ static struct token_log *begin_log(struct log_judge *judge, const char *store_id
     return log;
 }
 
-void log_judge_cluster_deleted(struct log_judge *judge)
+void log_judge_note_cluster_deleted(struct log_judge *judge)
 {
     const struct token_log *last = &judge->logs[judge->log_count - 1];
     judge->epoch++;
@@ -70,7 +70,7 @@ void log_judge_cluster_deleted(struct log_judge *judge)
     world_trace(judge->world, "the store forgets %.4s at revision %" PRIu64, last->store_id, last->head);
 }
 
-void log_judge_new_store_id(struct log_judge *judge)
+void log_judge_note_new_store_id(struct log_judge *judge)
 {
     const struct position *head = &judge->world->store.primary.head;
     struct token_log *log = begin_log(judge, head->store_id);
@@ -82,7 +82,7 @@ void log_judge_new_store_id(struct log_judge *judge)
 }
 
 /* Rule: within a store id, revisions are consecutive, and each change names the token of the previous change. */
-static void check_chain(struct log_judge *judge, const struct change *change)
+static void check_and_extend_log(struct log_judge *judge, const struct change *change)
 {
     struct token_log *log = find_log(judge, change->position.store_id);
     if (log == NULL) {
@@ -110,7 +110,7 @@ static void check_chain(struct log_judge *judge, const struct change *change)
     log->tokens[log->head] = change->position.token;
 }
 
-static bool is_lost(const struct log_judge *judge, uint64_t token)
+static bool is_change_lost(const struct log_judge *judge, uint64_t token)
 {
     size_t i = 0;
     while (i < judge->lost_count && judge->lost[i].position.token != token) {
@@ -128,7 +128,7 @@ static void check_applied_once(struct log_judge *judge, const struct change *cha
     }
 
     QVT_ASSERT(number < LOG_JUDGE_REQUESTS);
-    if (judge->request_tokens[number] != 0 && !is_lost(judge, judge->request_tokens[number])) {
+    if (judge->request_tokens[number] != 0 && !is_change_lost(judge, judge->request_tokens[number])) {
         BROKEN(judge, "request q%" PRIu64 " is carried out a second time at revision %" PRIu64, number,
                change->position.revision);
     }
@@ -136,7 +136,7 @@ static void check_applied_once(struct log_judge *judge, const struct change *cha
 }
 
 /* Rule: a write with if_match succeeds only if the record has that etag. */
-static void check_condition(struct log_judge *judge, const struct change *change)
+static void check_if_match(struct log_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < LOG_JUDGE_CONDITIONS && change->request_id.len > 0; i++) {
         const struct condition *condition = &judge->conditions[i];
@@ -150,7 +150,7 @@ static void check_condition(struct log_judge *judge, const struct change *change
         qvt_slice key = is_put ? image_key(change->puts[0]) : change->deletes[0].key;
 
         char etag[POSITION_TEXT_MAX] = "";
-        world_etag(store_model_record(&judge->world->store, kind, key), etag);
+        world_copy_etag(store_model_find_record(&judge->world->store, kind, key), etag);
         if (strcmp(etag, condition->if_match) != 0) {
             BROKEN(judge, "a write with if_match %s was made over %s", condition->if_match, etag);
         }
@@ -158,7 +158,7 @@ static void check_condition(struct log_judge *judge, const struct change *change
 }
 
 /* Rule: a silo does not expire before the end of a lease that a tracker has confirmed. */
-static void check_expired(struct log_judge *judge, const struct mirror_silo *silo)
+static void check_expiry_time(struct log_judge *judge, const struct mirror_silo *silo)
 {
     int64_t now_us = judge->world->timeline.now_us;
     judge->expired++;
@@ -173,18 +173,18 @@ static void check_expired(struct log_judge *judge, const struct mirror_silo *sil
 
 /* Rules: a silo's incarnation never decreases. Within an incarnation, its status only moves forward. Two processes
  * never share an incarnation. */
-static void check_silo(struct log_judge *judge, const struct change *change, struct image *image)
+static void check_silo_transition(struct log_judge *judge, const struct change *change, struct image *image)
 {
     struct mirror_silo silo;
     struct mirror_silo old;
-    struct image *before = store_model_record(&judge->world->store, RECORD_KIND_SILO, image_key(image));
+    struct image *before = store_model_find_record(&judge->world->store, RECORD_KIND_SILO, image_key(image));
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
 
     world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %d", (int)silo.id.len, (const char *)silo.id.data,
                 silo.incarnation, silo.status);
     if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
-        check_expired(judge, &silo);
+        check_expiry_time(judge, &silo);
     }
 
     if (before == NULL) {
@@ -228,7 +228,7 @@ static void forget_rewritten_policies(struct log_judge *judge, const struct chan
     }
 }
 
-void log_judge_append(struct log_judge *judge, const struct change *change)
+void log_judge_check_change(struct log_judge *judge, const struct change *change)
 {
     judge->changes++;
     judge->appended_us = judge->world->timeline.now_us;
@@ -236,14 +236,14 @@ void log_judge_append(struct log_judge *judge, const struct change *change)
                 change->position.store_id, change->event, change->put_count, (int)change->request_id.len,
                 (const char *)change->request_id.data);
 
-    check_chain(judge, change);
+    check_and_extend_log(judge, change);
     check_applied_once(judge, change);
-    check_condition(judge, change);
+    check_if_match(judge, change);
     forget_rewritten_policies(judge, change);
 
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
-            check_silo(judge, change, change->puts[i]);
+            check_silo_transition(judge, change, change->puts[i]);
         }
     }
 }
@@ -256,22 +256,22 @@ static bool is_in_log(struct log_judge *judge, const struct position *position)
     return log != NULL && position->revision <= log->head && log->tokens[position->revision] == position->token;
 }
 
-void log_judge_position(struct log_judge *judge, const char *who, const struct position *position)
+void log_judge_check_position(struct log_judge *judge, const char *who, const struct position *position)
 {
-    if (position->revision > 0 && !is_in_log(judge, position) && find_lost(judge, position) == NULL) {
+    if (position->revision > 0 && !is_in_log(judge, position) && find_lost_change(judge, position) == NULL) {
         BROKEN(judge, "%s shows revision %" PRIu64 " of %.4s with a token that the log never had", who,
                position->revision, position->store_id);
     }
 }
 
-void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
-                      const struct position *after)
+void log_judge_check_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
+                            const struct position *after)
 {
     if (before->revision > 0 && strcmp(before->store_id, after->store_id) == 0 && after->revision < before->revision) {
         BROKEN(judge, "%s goes back from revision %" PRIu64 " to %" PRIu64 " of one store_id", tracker->name,
                before->revision, after->revision);
     }
-    log_judge_position(judge, tracker->name, after);
+    log_judge_check_position(judge, tracker->name, after);
 }
 
 /* ---- replies to clients ---- */
@@ -281,8 +281,8 @@ void store_state_init(struct store_state *at_send, struct world *world, const st
     bool policy = args->kind == CALL_SET_POLICY || args->kind == CALL_DELETE_POLICY || args->kind == CALL_GET_POLICY;
     struct image *record = args->kind >= CALL_FIND
                                ? NULL /* These methods read more than one record. */
-                               : store_model_record(&world->store, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO,
-                                                    qvt_slice_text(args->key));
+                               : store_model_find_record(&world->store, policy ? RECORD_KIND_POLICY : RECORD_KIND_SILO,
+                                                         qvt_slice_text(args->key));
     at_send->head = world->store.primary.head;
     at_send->record = record == NULL ? NULL : image_ref(record);
     at_send->epoch = world->log_judge.epoch;
@@ -318,7 +318,7 @@ static bool is_record_unchanged(const struct log_judge *judge, const struct stor
     if (at_send->record == NULL) {
         return position_equal(&at_send->head, &store->primary.head);
     }
-    return store_model_record(store, image_kind(at_send->record), image_key(at_send->record)) == at_send->record;
+    return store_model_find_record(store, image_kind(at_send->record), image_key(at_send->record)) == at_send->record;
 }
 
 /* Rule: the reason for a refusal was true during the call. `silo` is a record that did not change in that time. */
@@ -351,7 +351,7 @@ static void check_refusal(struct log_judge *judge, const struct call_args *args,
         return;
     }
 
-    world_etag(at_send->record, etag);
+    world_copy_etag(at_send->record, etag);
     if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, args->if_match) == 0) {
         BROKEN(judge, "if_match %s of %s is refused, and was right all the time", args->if_match, args->key);
     }
@@ -376,9 +376,9 @@ static bool is_own_change(const struct log_judge *judge, const struct call_args 
 static void check_write(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
                         const struct store_state *at_send)
 {
-    struct lost_change *lost = (struct lost_change *)(uintptr_t)find_lost(judge, &reply->position);
+    struct lost_change *lost = (struct lost_change *)(uintptr_t)find_lost_change(judge, &reply->position);
     judge->acknowledged++;
-    log_judge_position(judge, args->key, &reply->position);
+    log_judge_check_position(judge, args->key, &reply->position);
     if (lost != NULL) {
         lost->acknowledged = true;
     }
@@ -399,7 +399,7 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
 {
     const struct position *least = &args->min_position;
     judge->reads++;
-    log_judge_position(judge, args->key, &reply->position);
+    log_judge_check_position(judge, args->key, &reply->position);
     if (strcmp(least->store_id, reply->position.store_id) == 0 && reply->position.revision < least->revision) {
         BROKEN(judge, "a read of %s is older than its min_position", args->key);
     }
@@ -417,9 +417,9 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
     /* A tracker that has not noticed a loss of data may still return lost records. */
     bool is_current = strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0;
     if (at_send->record != NULL && is_current && is_record_unchanged(judge, at_send) &&
-        find_lost(judge, &reply->position) == NULL &&
+        find_lost_change(judge, &reply->position) == NULL &&
         reply->position.revision >= image_origin(at_send->record).revision) {
-        world_etag(at_send->record, etag);
+        world_copy_etag(at_send->record, etag);
         if (strcmp(etag, reply->etag) != 0) {
             BROKEN(judge, "a read of %s at revision %" PRIu64 " shows %s instead of %s", args->key,
                    reply->position.revision, reply->etag, etag);
@@ -427,15 +427,15 @@ static void check_read(struct log_judge *judge, const struct call_args *args, co
     }
 }
 
-void log_judge_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
-                     const struct store_state *at_send)
+void log_judge_check_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                           const struct store_state *at_send)
 {
     if (reply->status == QVT_DEADLINE_EXCEEDED || reply->status == QVT_UNAVAILABLE) {
         judge->uncertain++;
     } else if (reply->status != QVT_OK) {
         check_refusal(judge, args, reply, at_send);
     } else if (args->kind == CALL_HEARTBEAT) {
-        log_judge_position(judge, args->key, &reply->position);
+        log_judge_check_position(judge, args->key, &reply->position);
         /* Ignore the renewal if the store lost data during the call, because the renewal may be lost too. */
         if (at_send->epoch == judge->epoch) {
             note_confirmed_lease(judge, reply->incarnation, reply->sent_us + (int64_t)reply->remaining_ms * 1000);
@@ -522,7 +522,7 @@ void log_judge_before_emptying(struct log_judge *judge)
 }
 
 /* Returns whether any tracker in the bit mask still has the process number that `processes` has for it. */
-static bool has_survivor(const struct log_judge *judge, unsigned trackers, const uint64_t *processes)
+static bool has_surviving_tracker(const struct log_judge *judge, unsigned trackers, const uint64_t *processes)
 {
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
         if ((trackers >> i & 1u) != 0 && judge->world->trackers[i].process == processes[i]) {
@@ -533,18 +533,18 @@ static bool has_survivor(const struct log_judge *judge, unsigned trackers, const
 }
 
 /* Rule: a lost policy is restored if a tracker that knew it has not restarted. */
-static void check_policies(struct log_judge *judge)
+static void check_policies_restored(struct log_judge *judge)
 {
     for (size_t i = 0; i < judge->policy_count; i++) {
         const struct lost_policy *lost = &judge->policies[i];
-        if (has_survivor(judge, lost->known_by, lost->processes) &&
-            store_model_record(&judge->world->store, RECORD_KIND_POLICY, qvt_slice_text(lost->key)) == NULL) {
+        if (has_surviving_tracker(judge, lost->known_by, lost->processes) &&
+            store_model_find_record(&judge->world->store, RECORD_KIND_POLICY, qvt_slice_text(lost->key)) == NULL) {
             BROKEN(judge, "the policy of %s was lost, and a replica knew it", lost->key);
         }
     }
 }
 
-static bool is_living(const struct store_node *node, uint64_t incarnation)
+static bool has_living_silo(const struct store_node *node, uint64_t incarnation)
 {
     struct mirror_silo silo;
     size_t i = 0;
@@ -557,11 +557,11 @@ static bool is_living(const struct store_node *node, uint64_t incarnation)
 }
 
 /* Rule: in the end, every lease belongs to a living silo. */
-static void check_leases(struct log_judge *judge)
+static void check_leases_have_silos(struct log_judge *judge)
 {
     const struct store_node *node = &judge->world->store.primary;
     for (size_t i = 0; i < node->lease_count; i++) {
-        if (!is_living(node, node->leases[i].incarnation)) {
+        if (!has_living_silo(node, node->leases[i].incarnation)) {
             BROKEN(judge, "the lease of incarnation %" PRIu64 " belongs to no living silo",
                    node->leases[i].incarnation);
         }
@@ -570,17 +570,18 @@ static void check_leases(struct log_judge *judge)
 
 /* Rule: if the store lost a change that a surviving tracker had seen, the store has a new store id in the end. This
  * does not apply if a retried append wrote the same change again. */
-void log_judge_end(struct log_judge *judge)
+void log_judge_check_end(struct log_judge *judge)
 {
     const struct position *head = &judge->world->store.primary.head;
     for (size_t i = 0; i < judge->lost_count; i++) {
         const struct lost_change *lost = &judge->lost[i];
         bool open = strcmp(lost->position.store_id, head->store_id) == 0;
-        if (open && !is_in_log(judge, &lost->position) && has_survivor(judge, lost->seen_by, lost->processes)) {
+        if (open && !is_in_log(judge, &lost->position) &&
+            has_surviving_tracker(judge, lost->seen_by, lost->processes)) {
             BROKEN(judge, "revision %" PRIu64 " was lost, and its store_id goes on", lost->position.revision);
         }
     }
 
-    check_policies(judge);
-    check_leases(judge);
+    check_policies_restored(judge);
+    check_leases_have_silos(judge);
 }

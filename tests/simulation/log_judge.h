@@ -1,6 +1,6 @@
 /* Checks the basic rules of consistency, in every kind of story. The judge keeps its own copy of the store's log. It
  * compares each append, each tracker's position and each reply with that copy, and reports violations with
- * world_broken. */
+ * world_report_broken_rule. */
 #ifndef QVT_TESTS_SIMULATION_LOG_JUDGE_H
 #define QVT_TESTS_SIMULATION_LOG_JUDGE_H
 
@@ -29,8 +29,8 @@ struct token_log {
 struct lost_change {
     struct position position;
     bool acknowledged;
-    unsigned seen_by; /* A bit mask of the trackers that had seen the change. */
-    uint64_t processes[8];
+    unsigned seen_by;      /* A bit mask of the trackers that had seen the change. */
+    uint64_t processes[8]; /* The process number of each tracker at the loss. */
 };
 
 /* A lease renewal that a tracker has confirmed to a silo. */
@@ -42,8 +42,8 @@ struct confirmed_lease {
 /* A policy that the store lost, and the trackers that knew it then. */
 struct lost_policy {
     char key[16];
-    unsigned known_by; /* A bit mask of tracker indexes. */
-    uint64_t processes[8];
+    unsigned known_by;     /* A bit mask of tracker indexes. */
+    uint64_t processes[8]; /* The process number of each tracker at the loss. */
 };
 
 /* A conditional write, which may succeed only if the record still has the etag in if_match. */
@@ -75,10 +75,10 @@ struct log_judge {
     uint64_t changes;
     uint64_t acknowledged;
     uint64_t refused;
-    uint64_t uncertain;
-    uint64_t expired;
-    uint64_t watched;
-    uint64_t resets;
+    uint64_t uncertain; /* How many calls ended with a timeout or UNAVAILABLE. */
+    uint64_t expired;   /* How many silos lost their leases. */
+    uint64_t watched;   /* How many changes watches have received. */
+    uint64_t resets;    /* How often a watch began to load all records. */
     uint64_t reads;
 };
 
@@ -96,22 +96,22 @@ void store_state_deinit(struct store_state *at_send);
 void log_judge_init(struct log_judge *judge, struct world *world);
 
 /* Remembers the etag of a conditional write. Call it before the write is sent. */
-void log_judge_conditional_write(struct log_judge *judge, const struct call_args *args);
+void log_judge_note_conditional_write(struct log_judge *judge, const struct call_args *args);
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void log_judge_append(struct log_judge *judge, const struct change *change);
+void log_judge_check_change(struct log_judge *judge, const struct change *change);
 
 /* Checks the result of a call, which may be a timeout. */
-void log_judge_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
-                     const struct store_state *at_send);
+void log_judge_check_reply(struct log_judge *judge, const struct call_args *args, const struct reply *reply,
+                           const struct store_state *at_send);
 
 /* Checks that a tracker has moved to a valid position, and not backwards. For a new process, `before` has revision
  * 0. */
-void log_judge_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
-                      const struct position *after);
+void log_judge_check_mirror(struct log_judge *judge, const struct tracker *tracker, const struct position *before,
+                            const struct position *after);
 
 /* Checks that the position is in the log, or was there before a loss of data. `who` names its source in the report. */
-void log_judge_position(struct log_judge *judge, const char *who, const struct position *position);
+void log_judge_check_position(struct log_judge *judge, const char *who, const struct position *position);
 
 /* Notes which trackers know each policy, because they must restore it. Call it before the store is emptied. */
 void log_judge_before_emptying(struct log_judge *judge);
@@ -120,12 +120,12 @@ void log_judge_before_emptying(struct log_judge *judge);
 void log_judge_after_data_loss(struct log_judge *judge);
 
 /* Starts a new copy of the log. Call it after the store has got a new store id. */
-void log_judge_new_store_id(struct log_judge *judge);
+void log_judge_note_new_store_id(struct log_judge *judge);
 
 /* Call it after the store has removed the data of a deleted cluster. */
-void log_judge_cluster_deleted(struct log_judge *judge);
+void log_judge_note_cluster_deleted(struct log_judge *judge);
 
 /* Checks that the cluster has recovered from each loss of data. Call it at the end of a story. */
-void log_judge_end(struct log_judge *judge);
+void log_judge_check_end(struct log_judge *judge);
 
 #endif

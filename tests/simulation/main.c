@@ -43,7 +43,7 @@ static bool read_number(const char *text, uint64_t *out)
     return errno == 0 && end != text && *end == '\0';
 }
 
-static bool read_plan(struct run_plan *plan, int argc, char **argv)
+static bool parse_flags(struct run_plan *plan, int argc, char **argv)
 {
     *plan = (struct run_plan){.from = 1, .count = 100};
     for (int i = 1; i < argc; i++) {
@@ -92,7 +92,7 @@ static void add_common_totals(const struct log_judge *judge, const struct upgrad
     total.reads += judge->reads;
 }
 
-static void add_release(const struct world *world)
+static void add_release_totals(const struct world *world)
 {
     total.good += world->release.flaw == FLAW_NONE;
     total.bad += world->release.flaw != FLAW_NONE;
@@ -104,7 +104,7 @@ static void add_release(const struct world *world)
     total.found += world->auto_rollouts.found;
 }
 
-static void add_services(const struct world *world)
+static void add_service_totals(const struct world *world)
 {
     total.started += world->services.started;
     total.completed += world->services.completed;
@@ -123,7 +123,7 @@ static void add_services(const struct world *world)
     }
 }
 
-static void add_callers(const struct world *world)
+static void add_caller_totals(const struct world *world)
 {
     total.release_drains += world->needs.drains;
     total.cancelled += world->needs.cancelled;
@@ -135,7 +135,7 @@ static void add_callers(const struct world *world)
     }
 }
 
-static void print_broken(const struct run_plan *plan, uint64_t seed, const char *rule, const char *program)
+static void print_broken_rule(const struct run_plan *plan, uint64_t seed, const char *rule, const char *program)
 {
     static const char *const FLAGS[] = {"", " --homes", " --releases", " --services", " --callers"};
     printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, rule, program, seed,
@@ -182,7 +182,7 @@ static void print_totals(const struct run_plan *plan)
 
 static void on_broken_invariant(void *world, const char *invariant)
 {
-    world_broken(world, "broken invariant: %s", invariant);
+    world_report_broken_rule(world, "broken invariant: %s", invariant);
 }
 
 static void ignore_invariant(void *world, const char *invariant)
@@ -195,7 +195,7 @@ int main(int argc, char **argv)
 {
     static struct world world;
     struct run_plan plan;
-    if (!read_plan(&plan, argc, argv)) {
+    if (!parse_flags(&plan, argc, argv)) {
         fprintf(stderr,
                 "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services | --callers] [--trace]\n",
                 argv[0]);
@@ -212,16 +212,16 @@ int main(int argc, char **argv)
         world_run(&world, seed, plan.story, plan.tracing);
 
         add_common_totals(&world.log_judge, &world.upgrades);
-        add_release(&world);
-        add_services(&world);
-        add_callers(&world);
+        add_release_totals(&world);
+        add_service_totals(&world);
+        add_caller_totals(&world);
         total.homed_calls += world.homes.calls;
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;
         total.blamed += world.homes.acted_on_unnoticed_loss;
 
         if (world.broken[0] != '\0') {
-            print_broken(&plan, seed, world.broken, argv[0]);
+            print_broken_rule(&plan, seed, world.broken, argv[0]);
             broken++;
         }
     }

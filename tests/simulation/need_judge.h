@@ -47,7 +47,7 @@ struct need_service {
     /* When a pod last became ready while a crash, a drain or a lost record made room for an extra pod, or 0. */
     int64_t spare_place_us;
 
-    int64_t fallback_us; /* Since when the current build has had a silo that callers can get. */
+    int64_t current_usable_since_us; /* Since when the current build has had a silo that callers can get. */
 
     /* Since when the build has been running after the faults, although no caller needs it. */
     int64_t unneeded_us[TEAM_BUILDS];
@@ -70,28 +70,29 @@ struct need_judge {
     /* Statistics for the summary that main.c prints. */
     uint64_t drains;    /* How many drains releases have begun. */
     uint64_t cancelled; /* How many drains of releases were cancelled. */
-    uint64_t let_go;    /* Builds that a release stopped or undid. */
+    uint64_t let_go;    /* How many builds releases have stopped or undone. */
     uint64_t excused;   /* How many needed builds ended on Kubernetes under one of the rule's exceptions. */
 };
 
 /* Resets the judge's state for the caller. Call it after the caller's query has changed or ended. */
-void need_judge_new_query(struct need_judge *judge, const struct version_caller *caller);
+void need_judge_note_new_query(struct need_judge *judge, const struct version_caller *caller);
 
 /* Notes that a tracker now knows the caller's query. Call it after each successful find. */
-void need_judge_found(struct need_judge *judge, const struct version_caller *caller, const struct reply *reply);
+void need_judge_note_find(struct need_judge *judge, const struct version_caller *caller, const struct reply *reply);
 
 /* Notes the time of a release's request for a drain. Call it before the request is sent. */
-void need_judge_asked(struct need_judge *judge, const struct call_args *args);
+void need_judge_note_drain_request(struct need_judge *judge, const struct call_args *args);
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void need_judge_append(struct need_judge *judge, const struct change *change);
+void need_judge_check_change(struct need_judge *judge, const struct change *change);
 
 /* Checks that no caller needs a build that a release is about to stop or undo. polled_us is the time at which the
  * release asked a tracker which builds are needed. */
-void need_judge_build_ended(struct need_judge *judge, const struct team *team, unsigned build, int64_t polled_us);
+void need_judge_check_build_removal(struct need_judge *judge, const struct team *team, unsigned build,
+                                    int64_t polled_us);
 
 /* Checks that no caller needs the pod's build. Call it before a deployment deletes the last pod of a build. */
-void need_judge_last_pod(struct need_judge *judge, const struct pod *pod);
+void need_judge_check_last_pod_deletion(struct need_judge *judge, const struct pod *pod);
 
 /* Checks that trackers cancel harmful drains, and that unneeded builds stop. Call it several times a second. */
 void need_judge_turn(struct need_judge *judge);

@@ -22,7 +22,7 @@ static void drop_message(struct event *event)
     free(event);
 }
 
-static void run_answer(struct event *event)
+static void deliver_answer(struct event *event)
 {
     struct peer_message *message = (struct peer_message *)event;
     struct host *host = message->from->process == message->process ? message->from->host : NULL;
@@ -38,7 +38,7 @@ static void run_answer(struct event *event)
     free(message);
 }
 
-static void run_arrival(struct event *event)
+static void deliver_message(struct event *event)
 {
     struct peer_message *message = (struct peer_message *)event;
     struct world *world = message->from->world;
@@ -56,8 +56,8 @@ static void run_arrival(struct event *event)
         }
     }
 
-    event->run = run_answer;
-    timeline_set(&world->timeline, event, now_us + world_delay_us(world, 0));
+    event->run = deliver_answer;
+    timeline_schedule(&world->timeline, event, now_us + world_peer_delay_us(world));
 }
 
 static struct peer_message *send_message(struct homed_silo *from, uint64_t target, const struct chunk *chunk,
@@ -65,21 +65,21 @@ static struct peer_message *send_message(struct homed_silo *from, uint64_t targe
 {
     struct peer_message *message = malloc(sizeof *message + chunk->data.len);
     QVT_ASSERT(message != NULL);
-    *message = (struct peer_message){.event = {.index = EVENT_NONE, .run = run_arrival, .drop = drop_message},
+    *message = (struct peer_message){.event = {.index = EVENT_NONE, .run = deliver_message, .drop = drop_message},
                                      .from = from,
                                      .target = target,
                                      .chunk = *chunk,
                                      .answer = QVT_UNAVAILABLE};
     message->chunk.data.data = memcpy(message->data, chunk->data.data, chunk->data.len);
-    timeline_set(&from->world->timeline, &message->event, from->world->timeline.now_us + delay_us);
+    timeline_schedule(&from->world->timeline, &message->event, from->world->timeline.now_us + delay_us);
     return message;
 }
 
-void homed_silo_send(void *silo, uint64_t target, const struct chunk *chunk)
+void homed_silo_send_chunk(void *silo, uint64_t target, const struct chunk *chunk)
 {
     struct homed_silo *from = silo;
     struct world *world = from->world;
-    send_message(from, target, chunk, world_delay_us(world, 0))->process = from->process;
+    send_message(from, target, chunk, world_peer_delay_us(world))->process = from->process;
     while (dice_per_mille(&world->dice, 600)) {
         (void)send_message(from, target, chunk, dice_between(&world->dice, 0, 6000000));
     }
@@ -89,5 +89,5 @@ void homed_silo_ping(void *silo, uint64_t target)
 {
     struct homed_silo *from = silo;
     const struct chunk ping = {.data = qvt_slice_make("", 0)};
-    send_message(from, target, &ping, world_delay_us(from->world, 0))->process = from->process;
+    send_message(from, target, &ping, world_peer_delay_us(from->world))->process = from->process;
 }

@@ -13,8 +13,8 @@ static int64_t now(const struct policy_admin *admin)
 
 static void schedule_next_call(struct policy_admin *admin, int64_t least_us, int64_t most_us)
 {
-    timeline_set(&admin->world->timeline, &admin->next,
-                 now(admin) + dice_between(&admin->world->dice, least_us, most_us));
+    timeline_schedule(&admin->world->timeline, &admin->next,
+                      now(admin) + dice_between(&admin->world->dice, least_us, most_us));
 }
 
 /* Keeps the newest position. Revisions of different store ids cannot be compared, so another store id always wins. */
@@ -37,7 +37,7 @@ static void pause_all_writers(struct world *world)
     }
 }
 
-static void on_end(void *data, const struct call_args *args, const struct reply *reply)
+static void on_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct policy_admin *admin = data;
     unsigned record = args->key[0] == '\0' ? 0 : 1;
@@ -88,11 +88,11 @@ static void choose_request(struct policy_admin *admin)
 
     if (call_is_write(args)) {
         const char *etag = admin->etags[args->key[0] == '\0' ? 0 : 1];
-        world_request_id(world, args->request_id);
+        world_make_request_id(world, args->request_id);
         args->port = (uint32_t)(world->requests % 4);
         if (dice_per_mille(&world->dice, 600) && etag[0] != '\0') {
             memcpy(args->if_match, etag, sizeof args->if_match);
-            log_judge_conditional_write(&world->log_judge, args);
+            log_judge_note_conditional_write(&world->log_judge, args);
         }
     } else if (dice_per_mille(&world->dice, 700)) {
         args->min_position = admin->seen;
@@ -101,7 +101,7 @@ static void choose_request(struct policy_admin *admin)
     }
 }
 
-static void run_next(struct event *event)
+static void send_next_request(struct event *event)
 {
     struct policy_admin *admin = LIST_ENTRY(event, struct policy_admin, next);
     if (admin->args.key[0] == '?') {
@@ -109,41 +109,41 @@ static void run_next(struct event *event)
             return;
         }
         if (now(admin) < admin->world->quiet_until_us) {
-            timeline_set(&admin->world->timeline, &admin->next, admin->world->quiet_until_us);
+            timeline_schedule(&admin->world->timeline, &admin->next, admin->world->quiet_until_us);
             return;
         }
         choose_request(admin);
     }
-    admin->call =
-        call_new(admin->world, &admin->world->trackers[admin->endpoint], &admin->args, CALL_TIMEOUT_US, on_end, admin);
+    admin->call = call_new(admin->world, &admin->world->trackers[admin->endpoint], &admin->args, CALL_TIMEOUT_US,
+                           on_reply, admin);
 }
 
 void policy_admin_init(struct policy_admin *admin, struct world *world)
 {
     *admin = (struct policy_admin){.world = world};
     admin->args.key[0] = '?';
-    admin->next = (struct event){.index = EVENT_NONE, .run = run_next};
+    admin->next = (struct event){.index = EVENT_NONE, .run = send_next_request};
     schedule_next_call(admin, 500000, 4000000);
 }
 
-static void on_probed(void *data, const struct call_args *args, const struct reply *reply)
+static void on_final_write_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct policy_admin *admin = data;
     (void)args;
     admin->call = NULL;
     if (reply->status != QVT_OK) {
-        world_broken(admin->world, "a write through r%u is answered %s %s when nothing is wrong", admin->endpoint,
-                     qvt_status_text(reply->status), reply->reason);
+        world_report_broken_rule(admin->world, "a write through r%u is answered %s %s when nothing is wrong",
+                                 admin->endpoint, qvt_status_text(reply->status), reply->reason);
     }
 }
 
 void policy_admin_check_write(struct policy_admin *admin, unsigned tracker)
 {
     call_cancel(admin->call);
-    timeline_remove(&admin->world->timeline, &admin->next);
+    timeline_cancel(&admin->world->timeline, &admin->next);
     admin->endpoint = tracker;
     admin->args = (struct call_args){.kind = CALL_SET_POLICY, .key = "A", .port = 5000 + tracker};
-    world_request_id(admin->world, admin->args.request_id);
-    admin->call =
-        call_new(admin->world, &admin->world->trackers[tracker], &admin->args, RETRY_FOR_US, on_probed, admin);
+    world_make_request_id(admin->world, admin->args.request_id);
+    admin->call = call_new(admin->world, &admin->world->trackers[tracker], &admin->args, RETRY_FOR_US,
+                           on_final_write_reply, admin);
 }

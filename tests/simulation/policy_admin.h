@@ -7,12 +7,12 @@
 
 struct policy_admin {
     struct world *world;
-    unsigned endpoint;
+    unsigned endpoint; /* The index of the tracker that the admin calls. */
     struct call_args args;
     struct call *call;
     struct position seen;             /* The newest position that any answer has shown. */
     char etags[2][POSITION_TEXT_MAX]; /* The last known etags of the default policy and of type A's policy. */
-    int64_t gives_up_us;
+    int64_t gives_up_us;              /* When the admin stops retrying the request. */
     struct event next;
 };
 

@@ -2,7 +2,7 @@
 
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 /* A connected caller's complaint reaches all trackers within this time. No rollout step is shorter. */
 enum { COMPLAIN_US = 10000000 };
@@ -17,13 +17,13 @@ static struct reach_case *case_of(struct reach_judge *judge, const struct team *
     return &judge->cases[team - judge->world->teams];
 }
 
-void reach_judge_answered(struct reach_judge *judge, const struct team *team, unsigned build)
+void reach_judge_note_answer(struct reach_judge *judge, const struct team *team, unsigned build)
 {
     case_of(judge, team)->has_answered[build] = true;
 }
 
 /* Rule: no tracker stops a good build as UNREACHABLE. */
-void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsigned build)
+void reach_judge_check_rollout_stop(struct reach_judge *judge, const struct team *team, unsigned build)
 {
     judge->stopped++;
     if (!case_of(judge, team)->was_unreachable[build]) {
@@ -36,16 +36,16 @@ void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsign
 /* Returns whether the caller avoids two silos of the current build, or its only one. */
 static bool seems_cut_off(const struct retrying_caller *caller, const struct team *team)
 {
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     if (service == NULL) {
         return false;
     }
 
-    const struct roster *roster = service_judge_roster(&team->world->services, team);
-    const unsigned current = team_current(service);
+    const struct roster *roster = service_judge_eligible_silos(&team->world->services, team);
+    const unsigned current = team_current_build(service);
     uint32_t avoided = 0;
     for (const struct roster_silo *silo = roster->members; silo < roster->members + roster->count; silo++) {
-        avoided += silo->build == current && silence_list_has(&caller->silences, silo->incarnation);
+        avoided += silo->build == current && silence_list_avoids(&caller->silences, silo->incarnation);
     }
     return avoided >= 2 || (avoided == 1 && roster->silos[current] == 1);
 }
@@ -84,7 +84,7 @@ static bool could_any_caller_complain(struct reach_judge *judge, const struct te
 
 /* Rule: an unreachable build does not complete, unless the team lets it skip. If the build has answered before, only a
  * complaint can show that it is unreachable. */
-void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
+void reach_judge_check_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
 {
     const unsigned build = build_number_of(rollout->target_build->build_id);
     if (!team->is_unreachable[build] || rollout->skipped) {
@@ -104,7 +104,7 @@ void reach_judge_completion(struct reach_judge *judge, const struct team *team, 
  * is wrong. */
 static bool must_stop_target(const struct reach_judge *judge, const struct team *team)
 {
-    const rollout_message *rollout = team_rollout(team);
+    const rollout_message *rollout = team_find_open_rollout(team);
     if (!judge->world->faults_are_over || !judge->world->retrying_callers.note_silences || rollout == NULL ||
         (int)rollout->state != ROLLOUT_STATE_RUNNING) {
         return false;
@@ -112,8 +112,8 @@ static bool must_stop_target(const struct reach_judge *judge, const struct team 
 
     const unsigned target = build_number_of(rollout->target_build->build_id);
     const unsigned current = build_number_of(rollout->from_build->build_id);
-    return team->is_unreachable[target] && deployment_running(&team->deployment, target) > 0 &&
-           deployment_running(&team->deployment, current) > 0;
+    return team->is_unreachable[target] && deployment_count_running(&team->deployment, target) > 0 &&
+           deployment_count_running(&team->deployment, current) > 0;
 }
 
 /* Rule: if callers complain and nothing else is wrong, a tracker stops an unreachable build in time. */

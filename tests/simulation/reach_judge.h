@@ -26,19 +26,19 @@ struct reach_judge {
     struct reach_case cases[TEAMS];
 
     /* Statistics for the summary that main.c prints. */
-    uint64_t unreachable;
-    uint64_t stopped;
-    uint64_t excused; /* How many unreachable builds completed because no caller could complain. */
+    uint64_t unreachable; /* How many builds became unreachable. */
+    uint64_t stopped;     /* How many rollouts trackers have stopped as UNREACHABLE. */
+    uint64_t excused;     /* How many unreachable builds completed because no caller could complain. */
 };
 
 /* Notes that a pod of the build has answered a call. */
-void reach_judge_answered(struct reach_judge *judge, const struct team *team, unsigned build);
+void reach_judge_note_answer(struct reach_judge *judge, const struct team *team, unsigned build);
 
 /* Checks that the build really was unreachable. Call it when a tracker stops its rollout as UNREACHABLE. */
-void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsigned build);
+void reach_judge_check_rollout_stop(struct reach_judge *judge, const struct team *team, unsigned build);
 
 /* Checks that the rollout's target is reachable, or that an exception applies. Call it when the rollout completes. */
-void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout);
+void reach_judge_check_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout);
 
 /* Checks that trackers stop an unreachable build in time. Call it several times a second. */
 void reach_judge_turn(struct reach_judge *judge, const struct team *team);

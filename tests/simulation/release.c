@@ -18,48 +18,48 @@ static int64_t now(const struct release *release)
 }
 
 /* If `minor` is MINORS, a rollout to any version matches. */
-const rollout_message *release_rollout_to(const struct release *release, unsigned minor)
+const rollout_message *release_find_rollout_to(const struct release *release, unsigned minor)
 {
     const struct store_node *node = &release->world->store.primary;
     const rollout_message *last = NULL;
     for (size_t i = 0; i < node->record_count; i++) {
         const rollout_message *rollout =
             image_kind(node->records[i]) == RECORD_KIND_ROLLOUT ? image_message(node->records[i]) : NULL;
-        bool fits = rollout != NULL && (minor == MINORS || release_minor(rollout->target_version) == minor);
+        bool fits = rollout != NULL && (minor == MINORS || release_parse_minor(rollout->target_version) == minor);
         last = fits && (last == NULL || rollout->number > last->number) ? rollout : last;
     }
     return last;
 }
 
-const rollout_message *release_rollout(const struct release *release)
+const rollout_message *release_find_last_rollout(const struct release *release)
 {
-    return release_rollout_to(release, MINORS);
+    return release_find_rollout_to(release, MINORS);
 }
 
-const Quark__Version__V1__ActorTypeState *release_type_state(const struct release *release)
+const Quark__Version__V1__ActorTypeState *release_find_type_state(const struct release *release)
 {
     const struct image *image =
-        store_model_record(&release->world->store, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
+        store_model_find_record(&release->world->store, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(RELEASE_TYPE));
     return image == NULL ? NULL : image_message(image);
 }
 
 bool release_has_policy(const struct release *release)
 {
-    return store_model_record(&release->world->store, RECORD_KIND_POLICY, qvt_slice_text("")) != NULL;
+    return store_model_find_record(&release->world->store, RECORD_KIND_POLICY, qvt_slice_text("")) != NULL;
 }
 
-bool release_starts_rollout(const struct release *release, const struct change *change, const struct image *put)
+bool release_is_rollout_start(const struct release *release, const struct change *change, const struct image *put)
 {
-    return image_kind(put) == RECORD_KIND_ROLLOUT && !change_restores(change) &&
-           store_model_record(&release->world->store, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
+    return image_kind(put) == RECORD_KIND_ROLLOUT && !change_restores_records(change) &&
+           store_model_find_record(&release->world->store, RECORD_KIND_ROLLOUT, image_key(put)) == NULL;
 }
 
 /* Returns the share that the store assigns to the version, or 0 if the version has no running pod. */
-static double given_share(const struct release *release, unsigned minor)
+static double stored_share(const struct release *release, unsigned minor)
 {
-    const Quark__Version__V1__ActorTypeState *state = release_type_state(release);
+    const Quark__Version__V1__ActorTypeState *state = release_find_type_state(release);
     char version[16];
-    if (state == NULL || deployment_running(&release->deployment, minor) == 0) {
+    if (state == NULL || deployment_count_running(&release->deployment, minor) == 0) {
         return 0;
     }
 
@@ -72,21 +72,22 @@ static double given_share(const struct release *release, unsigned minor)
 }
 
 /* If a version has no pod, the others get its actors. */
-double release_share(const struct release *release, unsigned minor)
+double release_call_fraction(const struct release *release, unsigned minor)
 {
-    const unsigned own = deployment_running(&release->deployment, minor);
+    const unsigned own = deployment_count_running(&release->deployment, minor);
     double given = 0;
     for (unsigned each = 0; each < MINORS; each++) {
-        given += given_share(release, each);
+        given += stored_share(release, each);
     }
 
     if (own == 0) {
         return 0;
     }
-    return given > 0 ? given_share(release, minor) / given : (double)own / deployment_running_all(&release->deployment);
+    return given > 0 ? stored_share(release, minor) / given
+                     : (double)own / deployment_count_all_running(&release->deployment);
 }
 
-bool release_can_start(const struct release *release, unsigned minor)
+bool release_version_can_start(const struct release *release, unsigned minor)
 {
     return minor != NEW_MINOR || release->flaw != FLAW_NO_START;
 }
@@ -100,11 +101,11 @@ static void serve_calls(struct release *release, struct pod *pod, enum flaw flaw
         int64_t since_us = release->flawed_us > pod->silo.started_us ? release->flawed_us : pod->silo.started_us;
         pod->silo.counted.failed += flaw == FLAW_HANGS && now(release) >= since_us + HANG_US ? calls : 0;
     } else {
-        pod_serve(pod, share, flaw == FLAW_FAILS ? 0.5 : release->failure_rate, flaw == FLAW_SLOW);
+        pod_serve_calls(pod, share, flaw == FLAW_FAILS ? 0.5 : release->failure_rate, flaw == FLAW_SLOW);
     }
 }
 
-static void crash_soon(struct release *release, struct pod *pod)
+static void schedule_or_trigger_crash(struct release *release, struct pod *pod)
 {
     if (pod->crashes_us == INT64_MAX) {
         pod->crashes_us = now(release) + dice_between(&release->world->dice, 0, 3000000);
@@ -113,47 +114,47 @@ static void crash_soon(struct release *release, struct pod *pod)
     }
 }
 
-static void run_version(struct release *release, unsigned minor)
+static void run_pods_of_version(struct release *release, unsigned minor)
 {
     struct deployment *deployment = &release->deployment;
     const enum flaw flaw = minor == NEW_MINOR && release->flawed_us <= now(release) ? release->flaw : FLAW_NONE;
-    const unsigned running = deployment_running(deployment, minor);
-    const double share = release_share(release, minor);
+    const unsigned running = deployment_count_running(deployment, minor);
+    const double share = release_call_fraction(release, minor);
 
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (!pod_runs(pod) || pod->silo.minor != minor) {
+        if (!pod_is_running(pod) || pod->silo.minor != minor) {
             continue;
         }
         if (pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(release)) {
             serve_calls(release, pod, flaw, share / running);
         }
         if (flaw == FLAW_CRASHES) {
-            crash_soon(release, pod);
+            schedule_or_trigger_crash(release, pod);
         }
     }
 }
 
-static void on_found(void *data, const struct call_args *args, const struct reply *reply)
+static void on_find_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct release *release = data;
     if (reply->status == QVT_OK) {
-        auto_rollout_judge_found(&release->world->auto_rollouts, args, reply);
+        auto_rollout_judge_check_find(&release->world->auto_rollouts, args, reply);
     }
 }
 
-static void find_actor(struct release *release)
+static void send_random_find(struct release *release)
 {
     struct world *world = release->world;
     struct call_args args = {.kind = CALL_FIND, .key = RELEASE_TYPE};
     (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&world->dice, ACTORS));
-    call_new(world, world_any_tracker(world), &args, TURN_US, on_found, release);
+    call_new(world, world_pick_tracker(world), &args, TURN_US, on_find_reply, release);
 }
 
 /* ---- the timer ---- */
 
 static void schedule_flaw(struct release *release)
 {
-    const rollout_message *rollout = release_rollout_to(release, NEW_MINOR);
+    const rollout_message *rollout = release_find_rollout_to(release, NEW_MINOR);
     if (release->flawed_us == INT64_MAX && rollout != NULL && rollout->step >= release->flawed_step) {
         release->flawed_us = now(release) + dice_between(&release->world->dice, 0, release->step_ms * 1000 / 4);
         world_trace(release->world, "the flaw shows in %lld ms", (long long)(release->flawed_us - now(release)) / 1000);
@@ -165,11 +166,11 @@ static void run_turn(struct event *event)
     struct release *release = LIST_ENTRY(event, struct release, turn);
     schedule_flaw(release);
     for (unsigned minor = 0; minor < MINORS; minor++) {
-        run_version(release, minor);
+        run_pods_of_version(release, minor);
     }
 
     if (release->is_automatic) {
-        find_actor(release);
+        send_random_find(release);
     }
 
     deployment_turn(&release->deployment);
@@ -177,7 +178,7 @@ static void run_turn(struct event *event)
     release_judge_turn(&release->world->releases);
     decision_judge_turn(&release->world->decisions);
     auto_rollout_judge_turn(&release->world->auto_rollouts);
-    timeline_set(&release->world->timeline, event, now(release) + TURN_US);
+    timeline_schedule(&release->world->timeline, event, now(release) + TURN_US);
 }
 
 void release_init(struct release *release, struct world *world, bool is_automatic)
@@ -209,11 +210,11 @@ void release_init(struct release *release, struct world *world, bool is_automati
     deployment_init(&release->deployment, world, REPLICAS_MAX);
     release->deployment.is_harmed = harms_pods;
     release_operator_init(&release->releaser, world);
-    timeline_set(&world->timeline, &release->turn, world->timeline.now_us);
+    timeline_schedule(&world->timeline, &release->turn, world->timeline.now_us);
 }
 
 void release_end(struct release *release)
 {
     release->has_ended = true;
-    timeline_remove(&release->world->timeline, &release->turn);
+    timeline_cancel(&release->world->timeline, &release->turn);
 }

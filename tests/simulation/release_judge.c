@@ -2,34 +2,34 @@
 
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 /* Trackers must adapt the share to a new silo within this time, which allows for a lost message. */
 #define FOLLOW_US INT64_C(2500000)
 
 enum { HARMS_TO_STOP = 3 };
 
-void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod)
+void release_judge_note_pod_harmed(struct release_judge *judge, const struct pod *pod)
 {
     judge->harmed += pod->silo.minor != OLD_MINOR;
 }
 
 /* If the store has lost the rollout, a tracker that never saw it reports every pod as ready. The load limit cannot hold
  * then. */
-void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us)
+void release_judge_note_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us)
 {
     judge->was_ready_early |= pod->silo.minor != OLD_MINOR && judge->rollout_lost_us >= asked_us;
 }
 
 static void note_lost_rollout(struct release_judge *judge)
 {
-    if (judge->world->store.lost_us != 0 && release_rollout(&judge->world->release) == NULL) {
+    if (judge->world->store.lost_us != 0 && release_find_last_rollout(&judge->world->release) == NULL) {
         judge->rollout_lost_us = judge->world->timeline.now_us;
     }
 }
 
 /* Rule: the rollout never passes a step in which the new version's flaw is active. */
-static void check_evidence(struct release_judge *judge, const rollout_message *rollout)
+static void check_no_flawed_step_passes(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
     const step_state_message *step = rollout->step_state;
@@ -38,8 +38,8 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
 
     /* Without old pods or earlier statistics, a version that reports no calls looks like one that nobody calls. */
     judge->is_flaw_undetectable |= release->flaw == FLAW_MUTE && rollout->actor_types[0]->baseline == NULL &&
-                                   deployment_running(&release->deployment, OLD_MINOR) == 0;
-    if (release_is_flawed(release, rollout) && !judge->is_flaw_undetectable && !release->has_ended &&
+                                   deployment_count_running(&release->deployment, OLD_MINOR) == 0;
+    if (release_target_is_flawed(release, rollout) && !judge->is_flaw_undetectable && !release->has_ended &&
         rollout->step + has_passed > release->flawed_step) {
         BROKEN(judge, "step %u ends although the new version is bad", release->flawed_step);
     }
@@ -47,13 +47,13 @@ static void check_evidence(struct release_judge *judge, const rollout_message *r
 
 /* Rule: a tracker stops a good version only for crashes, and only if faults hit its pods three times. As an exception,
  * a tracker may assume that the deployment was undone if the version lost pods through a fault or the fix. */
-static void check_finding(struct release_judge *judge, const rollout_message *rollout)
+static void check_stop_is_justified(struct release_judge *judge, const rollout_message *rollout)
 {
     const struct release *release = &judge->world->release;
-    bool is_good = !release_is_flawed(release, rollout) || release->flawed_us > judge->world->timeline.now_us;
+    bool is_good = !release_target_is_flawed(release, rollout) || release->flawed_us > judge->world->timeline.now_us;
     bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
     bool looks_undone = rollout->automatic && rollout->decision == NULL &&
-                        (judge->harmed > 0 || release_minor(rollout->target_version) < release->releaser.minor);
+                        (judge->harmed > 0 || release_parse_minor(rollout->target_version) < release->releaser.minor);
 
     if (is_good && !(is_for_crashes && judge->harmed >= HARMS_TO_STOP) && !looks_undone) {
         BROKEN(judge, "a tracker stops a good version for its %s; its pods were harmed %u times",
@@ -68,13 +68,14 @@ static void note_expiry(struct release_judge *judge, const struct mirror_silo *e
     const struct deployment *deployment = &judge->world->release.deployment;
     const int64_t leased_us = judge->world->timeline.now_us - (int64_t)deployment->ttl_ms * 1000;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (pod_runs(pod) && pod->silo.incarnation == expired->incarnation && pod->silo.stopped_until_us < leased_us) {
-            release_judge_pod_harmed(judge, pod);
+        if (pod_is_running(pod) && pod->silo.incarnation == expired->incarnation &&
+            pod->silo.stopped_until_us < leased_us) {
+            release_judge_note_pod_harmed(judge, pod);
         }
     }
 }
 
-void release_judge_append(struct release_judge *judge, const struct change *change)
+void release_judge_check_change(struct release_judge *judge, const struct change *change)
 {
     bool stops = change->event == CHANGE_EVENT_ROLLOUT_FROZEN || change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
     bool suspects = change->event == CHANGE_EVENT_SILO_SUSPECT || change->event == CHANGE_EVENT_EXPIRY_PAUSED;
@@ -90,14 +91,14 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
         if (image_kind(change->puts[i]) != RECORD_KIND_ROLLOUT) {
             continue;
         }
-        check_evidence(judge, image_message(change->puts[i]));
+        check_no_flawed_step_passes(judge, image_message(change->puts[i]));
         if (stops && change->request_id.len == 0) {
-            check_finding(judge, image_message(change->puts[i]));
+            check_stop_is_justified(judge, image_message(change->puts[i]));
         }
     }
 }
 
-static bool has_suspects(const struct store_node *node)
+static bool has_suspect_silos(const struct store_node *node)
 {
     for (size_t i = 0; i < node->record_count; i++) {
         const struct mirror_silo *silo = image_silo(node->records[i]);
@@ -116,17 +117,17 @@ static void check_load(struct release_judge *judge, unsigned minor)
 {
     const struct release *release = &judge->world->release;
     const struct deployment *deployment = &release->deployment;
-    const unsigned own = deployment_running(deployment, minor);
-    const unsigned running = deployment_running_all(deployment);
+    const unsigned own = deployment_count_running(deployment, minor);
+    const unsigned running = deployment_count_all_running(deployment);
 
     const unsigned all = running < deployment->replicas ? running : deployment->replicas;
-    const double share = release_share(release, minor);
+    const double share = release_call_fraction(release, minor);
     const unsigned rounded_off = deployment->scales_us != INT64_MAX || deployment->max_unavailable > 0;
     const int64_t now_us = judge->world->timeline.now_us;
 
     /* A suspect silo (one with late heartbeats) gets no actors, and needs up to a lease time to recover. */
-    const bool may_have_suspects =
-        now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000 || has_suspects(&judge->world->store.primary);
+    const bool may_have_suspects = now_us - judge->suspected_us < (int64_t)deployment->ttl_ms * 1000 ||
+                                   has_suspect_silos(&judge->world->store.primary);
 
     const int64_t balanced_us = judge->balanced_us[minor];
     judge->excused_us = may_have_suspects ? now_us : judge->excused_us;
@@ -147,7 +148,7 @@ void release_judge_turn(struct release_judge *judge)
 {
     const struct release *release = &judge->world->release;
     bool crashes = release->flaw == FLAW_CRASHES && release->flawed_us <= judge->world->timeline.now_us;
-    const rollout_message *rollout = release_rollout(release);
+    const rollout_message *rollout = release_find_last_rollout(release);
     note_lost_rollout(judge);
 
     if (rollout == NULL || release->releaser.minor == FIX_MINOR) {
@@ -169,14 +170,15 @@ void release_judge_turn(struct release_judge *judge)
 }
 
 /* Rule: once the faults are over, the rollout ends, and the deployment gets all its pods ready. */
-void release_judge_end(struct release_judge *judge)
+void release_judge_check_end(struct release_judge *judge)
 {
     const struct release *release = &judge->world->release;
-    const rollout_message *rollout = release_rollout(release);
+    const rollout_message *rollout = release_find_last_rollout(release);
     if (!release_operator_is_done(&release->releaser) && !release->is_unguarded) {
         BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods of %u",
                rollout == NULL ? 0 : rollout->step, rollout == NULL ? 0 : (int)rollout->state,
-               deployment_running(&release->deployment, OLD_MINOR), deployment_running(&release->deployment, NEW_MINOR),
-               deployment_running_all(&release->deployment));
+               deployment_count_running(&release->deployment, OLD_MINOR),
+               deployment_count_running(&release->deployment, NEW_MINOR),
+               deployment_count_all_running(&release->deployment));
     }
 }

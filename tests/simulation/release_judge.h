@@ -8,10 +8,11 @@
 
 struct release_judge {
     struct world *world;
-    unsigned harmed;          /* How often a pod of a new version may have ended without unregistering. */
-    uint32_t highest_share;   /* The new version's highest share so far. A loss of data may lower the stored share. */
+    unsigned harmed; /* How often a pod of a new version may have ended without unregistering. */
+    /* The new version's highest share so far, in basis points. A loss of data may lower the stored share. */
+    uint32_t highest_share;
     int64_t balanced_us[2];   /* For the old and the new version, when its pods were last within the load limit. */
-    double balanced_share[2]; /* The version's share at balanced_us. */
+    double balanced_share[2]; /* The version's fraction of all calls at balanced_us, from 0 to 1. */
     int64_t suspected_us;     /* When a tracker last changed which silos are suspect. */
     int64_t excused_us;       /* When the judge last skipped the load check because of suspect silos. */
     int64_t rollout_lost_us;  /* When the store last had no rollout after a loss of data. */
@@ -26,18 +27,18 @@ struct release_judge {
 
 /* Notes that the pod may look crashed to the trackers. Call it before a fault, a cordon or a drain hits the pod, and
  * before the pod is deleted during faults. */
-void release_judge_pod_harmed(struct release_judge *judge, const struct pod *pod);
+void release_judge_note_pod_harmed(struct release_judge *judge, const struct pod *pod);
 
 /* Call it when a pod becomes ready. asked_us is the time at which its readiness check was sent. */
-void release_judge_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us);
+void release_judge_note_pod_ready(struct release_judge *judge, const struct pod *pod, int64_t asked_us);
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void release_judge_append(struct release_judge *judge, const struct change *change);
+void release_judge_check_change(struct release_judge *judge, const struct change *change);
 
 /* Checks that no pod is overloaded. Call it several times a second. */
 void release_judge_turn(struct release_judge *judge);
 
 /* Checks that the release has ended. Call it when the release has had enough time after the faults. */
-void release_judge_end(struct release_judge *judge);
+void release_judge_check_end(struct release_judge *judge);
 
 #endif

@@ -17,7 +17,7 @@ static int64_t now(const struct release_operator *releaser)
     return releaser->world->timeline.now_us;
 }
 
-static void on_end(void *data, const struct call_args *args, const struct reply *reply)
+static void on_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct release_operator *releaser = data;
     releaser->call = NULL;
@@ -29,9 +29,9 @@ static void send_request(struct release_operator *releaser, struct call_args arg
 {
     struct world *world = releaser->world;
     (void)snprintf(args.key, sizeof args.key, "%s", key);
-    world_request_id(world, args.request_id);
-    upgrade_judge_asked(&world->upgrades, &args);
-    releaser->call = call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_end, releaser);
+    world_make_request_id(world, args.request_id);
+    upgrade_judge_note_request(&world->upgrades, &args);
+    releaser->call = call_new(world, world_pick_tracker(world), &args, CALL_TIMEOUT_US, on_reply, releaser);
 }
 
 static struct call_args args_with_steps(const struct release *release, enum call_kind kind)
@@ -55,7 +55,7 @@ static void control_rollout(struct release_operator *releaser, const rollout_mes
 static void resume_or_roll_back(struct release_operator *releaser, const rollout_message *rollout)
 {
     bool is_bad = (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN &&
-                  release_is_flawed(&releaser->world->release, rollout);
+                  release_target_is_flawed(&releaser->world->release, rollout);
     if (releaser->goes_on_us == INT64_MAX) {
         releaser->goes_on_us = now(releaser) + dice_between(&releaser->world->dice, 1000000, 40000000);
     } else if (releaser->goes_on_us <= now(releaser)) {
@@ -66,7 +66,7 @@ static void resume_or_roll_back(struct release_operator *releaser, const rollout
 static void cordon_or_drain_pod(struct release_operator *releaser)
 {
     struct world *world = releaser->world;
-    const struct silo *silo = deployment_pick_victim(&world->release.deployment);
+    const struct silo *silo = deployment_pick_silo_and_note_harm(&world->release.deployment);
     const struct call_args cordon = {.kind = CALL_UPDATE, .scheduling = SCHEDULING_CORDONED};
     const struct call_args drain = {.kind = CALL_DRAIN, .step_ms = 30000};
     if (silo != NULL) {
@@ -74,14 +74,14 @@ static void cordon_or_drain_pod(struct release_operator *releaser)
     }
 }
 
-static void uncordon_one(struct release_operator *releaser)
+static void uncordon_one_pod(struct release_operator *releaser)
 {
     const struct deployment *deployment = &releaser->world->release.deployment;
     struct mirror_silo silo;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        struct image *image =
-            pod_runs(pod) ? store_model_record(&releaser->world->store, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))
-                          : NULL;
+        struct image *image = pod_is_running(pod) ? store_model_find_record(&releaser->world->store, RECORD_KIND_SILO,
+                                                                            qvt_slice_text(pod->silo.id))
+                                                  : NULL;
         if (image != NULL && silo_view_parse(&silo, image) == QVT_OK && silo.scheduling == SCHEDULING_CORDONED) {
             send_request(releaser, (struct call_args){.kind = CALL_UPDATE, .scheduling = SCHEDULING_SCHEDULABLE},
                          pod->silo.id);
@@ -96,7 +96,7 @@ static void act_at_random(struct release_operator *releaser, const rollout_messa
     uint32_t roll = dice_roll(&world->dice, 400);
     bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
     if (world->faults_are_over || roll < 10) {
-        uncordon_one(releaser);
+        uncordon_one_pod(releaser);
     } else if (roll < 50) {
         cordon_or_drain_pod(releaser);
     } else if (roll < 56 && is_open) {
@@ -118,7 +118,7 @@ static bool standby_has_type(const struct store_node *standby)
  *
  * The new version waits until the policy's effect has reached the standby, because trackers do not restore a policy
  * after a fail-over. A version that cannot start gets no rollout, so a fix always follows it. */
-static void release_by_image(struct release_operator *releaser)
+static void advance_automatic_release(struct release_operator *releaser)
 {
     struct world *world = releaser->world;
     struct release *release = &world->release;
@@ -140,10 +140,10 @@ static void release_by_image(struct release_operator *releaser)
     }
 }
 
-static void release_by_start(struct release_operator *releaser)
+static void advance_manual_release(struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
-    if (release_rollout(release) != NULL) {
+    if (release_find_last_rollout(release) != NULL) {
         releaser->minor = NEW_MINOR;
     } else if (releaser->minor == OLD_MINOR && deployment_is_done(&release->deployment)) {
         send_request(releaser, args_with_steps(release, CALL_START_ROLLOUT), RELEASE_TYPE);
@@ -154,9 +154,9 @@ static void release_by_start(struct release_operator *releaser)
 static void set_image(struct release_operator *releaser)
 {
     struct release *release = &releaser->world->release;
-    const rollout_message *rollout = release_rollout_to(release, releaser->minor);
+    const rollout_message *rollout = release_find_rollout_to(release, releaser->minor);
     if (rollout != NULL && (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK) {
-        release->deployment.minor = release_minor(rollout->actor_types[0]->from_version);
+        release->deployment.minor = release_parse_minor(rollout->actor_types[0]->from_version);
     } else if (rollout != NULL || release->is_automatic) {
         release->deployment.minor = releaser->minor;
     }
@@ -165,7 +165,7 @@ static void set_image(struct release_operator *releaser)
 void release_operator_turn(struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
-    const rollout_message *rollout = release_rollout(release);
+    const rollout_message *rollout = release_find_last_rollout(release);
     if (releaser->call != NULL || now(releaser) < releaser->next_action_us) {
         return;
     }
@@ -173,9 +173,9 @@ void release_operator_turn(struct release_operator *releaser)
     releaser->next_action_us = now(releaser) + dice_between(&releaser->world->dice, 500000, 1500000);
 
     if (release->is_automatic) {
-        release_by_image(releaser);
+        advance_automatic_release(releaser);
     } else {
-        release_by_start(releaser);
+        advance_manual_release(releaser);
     }
     set_image(releaser);
 
@@ -184,7 +184,7 @@ void release_operator_turn(struct release_operator *releaser)
     }
 
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
-    if (releaser->gives_up && rollout_is_open(state) && release_is_flawed(release, rollout)) {
+    if (releaser->gives_up && rollout_is_open(state) && release_target_is_flawed(release, rollout)) {
         control_rollout(releaser, rollout, ACTION(ROLL_BACK));
     } else if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         resume_or_roll_back(releaser, rollout);
@@ -197,7 +197,7 @@ void release_operator_turn(struct release_operator *releaser)
 bool release_operator_is_done(const struct release_operator *releaser)
 {
     const struct release *release = &releaser->world->release;
-    const rollout_message *rollout = release_rollout_to(release, releaser->minor);
+    const rollout_message *rollout = release_find_rollout_to(release, releaser->minor);
     const enum proto_rollout_state end =
         release->deployment.minor == releaser->minor ? ROLLOUT_STATE_COMPLETED : ROLLOUT_STATE_ROLLED_BACK;
     return rollout != NULL && (enum proto_rollout_state)rollout->state == end &&

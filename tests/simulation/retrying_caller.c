@@ -22,10 +22,10 @@ static int64_t now(const struct retrying_callers *callers)
 /* The builds that may serve a slot. Both members are bit masks of build numbers. */
 struct pick_builds {
     uint32_t holders; /* The build that has the slot. */
-    uint32_t spares;
+    uint32_t spares;  /* The proven builds other than the target. */
 };
 
-static struct pick_builds find_builds(const service_message *service, uint32_t rank)
+static struct pick_builds find_builds_for_slot(const service_message *service, uint32_t rank)
 {
     struct pick_builds builds = {0, 0};
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
@@ -43,8 +43,8 @@ static struct pick_builds find_builds(const service_message *service, uint32_t r
 
 /* Returns the first silo on the slot's route that the caller does not avoid. If the caller avoids all, returns the
  * first one. Returns NULL if the builds have no silo. */
-static const struct roster_silo *pick_among(const struct retrying_caller *caller, const struct roster *roster,
-                                            uint32_t builds, uint32_t rank)
+static const struct roster_silo *pick_silo_of_builds(const struct retrying_caller *caller, const struct roster *roster,
+                                                     uint32_t builds, uint32_t rank)
 {
     const struct roster_silo *silos[STORE_MODEL_RECORDS];
     uint32_t count = 0;
@@ -59,7 +59,7 @@ static const struct roster_silo *pick_among(const struct retrying_caller *caller
 
     for (uint32_t i = 0; i < ROUTE_SILOS_MAX; i++) {
         const struct roster_silo *silo = silos[(rank + i) % count];
-        if (!silence_list_has(&caller->silences, silo->incarnation)) {
+        if (!silence_list_avoids(&caller->silences, silo->incarnation)) {
             return silo;
         }
     }
@@ -70,15 +70,15 @@ static const struct roster_silo *pick_among(const struct retrying_caller *caller
  * the slot's build has no silo. */
 static const struct roster_silo *pick_silo(const struct retrying_caller *caller, const struct team *team, uint32_t rank)
 {
-    const struct roster *roster = service_judge_roster(&team->world->services, team);
-    const struct pick_builds builds = find_builds(team_service(team), rank);
-    const struct roster_silo *silo = pick_among(caller, roster, builds.holders, rank);
-    if (silo == NULL || !silence_list_has(&caller->silences, silo->incarnation)) {
+    const struct roster *roster = service_judge_eligible_silos(&team->world->services, team);
+    const struct pick_builds builds = find_builds_for_slot(team_find_service(team), rank);
+    const struct roster_silo *silo = pick_silo_of_builds(caller, roster, builds.holders, rank);
+    if (silo == NULL || !silence_list_avoids(&caller->silences, silo->incarnation)) {
         return silo;
     }
 
-    const struct roster_silo *spare = pick_among(caller, roster, builds.spares, rank);
-    if (spare == NULL || silence_list_has(&caller->silences, spare->incarnation)) {
+    const struct roster_silo *spare = pick_silo_of_builds(caller, roster, builds.spares, rank);
+    if (spare == NULL || silence_list_avoids(&caller->silences, spare->incarnation)) {
         return silo;
     }
     return spare;
@@ -133,7 +133,7 @@ static void try_call(struct retrying_callers *callers, struct retrying_caller *c
     }
 
     pod_answer_calls(pod, is_quiet ? 1 : BUSY_CALLS);
-    reach_judge_answered(&world->reach, team, silo->build);
+    reach_judge_note_answer(&world->reach, team, silo->build);
     plan_next_call(callers, call, is_quiet);
 }
 

@@ -13,7 +13,8 @@
 
 /* A caller's current call to one service. */
 struct retried_call {
-    uint32_t rank;          /* The rank of the actor's slot, which decides the build that gets the call. */
+    /* The place of the actor's slot in the order of slots. Each build serves one range of that order. */
+    uint32_t rank;
     unsigned tries;         /* How many attempts have got no answer. */
     uint64_t waits_for;     /* The incarnation of the silo that has not answered, or 0. */
     int64_t next_action_us; /* When the caller makes its next attempt. */

@@ -18,13 +18,13 @@
 #include "server/record/silo_claim.h"
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 enum { ROUNDING_SLOTS = 2 };
 
-static size_t index_of(const struct service_judge *judge, qvt_slice service)
+static size_t team_index(const struct service_judge *judge, qvt_slice service)
 {
-    return (size_t)(team_of(judge->world, service) - judge->world->teams);
+    return (size_t)(team_of_service(judge->world, service) - judge->world->teams);
 }
 
 static struct service_case *case_of(struct service_judge *judge, const struct team *team)
@@ -32,9 +32,9 @@ static struct service_case *case_of(struct service_judge *judge, const struct te
     return &judge->cases[team - judge->world->teams];
 }
 
-void service_judge_pod_harmed(struct service_judge *judge, const struct pod *pod)
+void service_judge_note_pod_harmed(struct service_judge *judge, const struct pod *pod)
 {
-    judge->cases[index_of(judge, qvt_slice_text(pod->silo.service))].was_harmed[pod->silo.minor] = true;
+    judge->cases[team_index(judge, qvt_slice_text(pod->silo.service))].was_harmed[pod->silo.minor] = true;
 }
 
 /* ---- standings ---- */
@@ -48,9 +48,9 @@ static uint32_t allowed_share(const rollout_message *rollout)
 }
 
 /* Returns whether the build with the most actors, other than the target, is good. */
-static bool is_served_well(const struct team *team, unsigned target)
+static bool is_busiest_other_build_good(const struct team *team, unsigned target)
 {
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     uint32_t most = 0;
     bool is_good = false;
 
@@ -70,17 +70,18 @@ static void check_start(struct service_judge *judge, const struct team *team, co
 {
     judge->started++;
     case_of(judge, team)->allowed[build] = 0;
-    case_of(judge, team)->follows_good[build] = is_served_well(team, build);
-    if (rollout->step != 0 || (rollout->automatic && team_standing(team_service(team), build) == STANDING_REJECTED)) {
+    case_of(judge, team)->follows_good[build] = is_busiest_other_build_good(team, build);
+    if (rollout->step != 0 ||
+        (rollout->automatic && team_build_standing(team_find_service(team), build) == STANDING_REJECTED)) {
         BROKEN(judge, "a rollout starts in step %u for build %c of %s, which has the standing %d", rollout->step,
-               'a' + build, team->service, (int)team_standing(team_service(team), build));
+               'a' + build, team->service, (int)team_build_standing(team_find_service(team), build));
     }
 }
 
 /* Rule: a tracker stops a build only if it is bad, or for crashes if faults hit its pods. Undone deployments are not
  * checked here. */
-static void check_stop(struct service_judge *judge, const struct team *team, const struct change *change,
-                       const rollout_message *rollout, unsigned build)
+static void check_stop_is_justified(struct service_judge *judge, const struct team *team, const struct change *change,
+                                    const rollout_message *rollout, unsigned build)
 {
     struct service_case *known = case_of(judge, team);
     const bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
@@ -88,7 +89,7 @@ static void check_stop(struct service_judge *judge, const struct team *team, con
         world_request_number(change->request_id) != 0 && image_kind(change->puts[0]) != RECORD_KIND_SILO;
 
     if (!is_by_operator && rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_UNREACHABLE) {
-        reach_judge_stop(&judge->world->reach, team, build);
+        reach_judge_check_rollout_stop(&judge->world->reach, team, build);
         known->may_be_rejected[build] = true;
     }
 
@@ -112,7 +113,7 @@ static bool lacks_good_comparison(const struct team *team, const rollout_message
 {
     const unsigned current = build_number_of(rollout->from_build->build_id);
     return team->shows_flaw[current] ||
-           (deployment_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
+           (deployment_count_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
 }
 
 /* Rule: no bad build completes, unless an operator lets it skip. upgrade_judge.c checks that a rollout takes all its
@@ -123,7 +124,7 @@ static void check_completion(struct service_judge *judge, const struct team *tea
     struct service_case *known = case_of(judge, team);
     judge->completed++;
     known->was_proven[build] = true;
-    reach_judge_completion(&judge->world->reach, team, rollout);
+    reach_judge_check_completion(&judge->world->reach, team, rollout);
 
     if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten || team->asked_to_skip[build]) {
         return;
@@ -139,17 +140,17 @@ static void check_completion(struct service_judge *judge, const struct team *tea
 static void check_rollout(struct service_judge *judge, const struct change *change, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
-    const struct image *stored = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
+    const struct image *stored = store_model_find_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (rollout->service[0] == '\0') {
         BROKEN(judge, "silos of services get a rollout of actor types");
         return;
     }
 
-    const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(rollout->service))];
+    const struct team *team = &judge->world->teams[team_index(judge, qvt_slice_text(rollout->service))];
     const unsigned build = build_number_of(rollout->target_build->build_id);
     const rollout_message *before = stored == NULL ? NULL : image_message(stored);
-    const bool has_changed = !change_restores(change) &&
+    const bool has_changed = !change_restores_records(change) &&
                              (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
     uint32_t *allowed = &case_of(judge, team)->allowed[build];
 
@@ -163,7 +164,7 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
         check_completion(judge, team, rollout, build);
     } else if (has_changed &&
                (state == ROLLOUT_STATE_FROZEN || (state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone))) {
-        check_stop(judge, team, change, rollout, build);
+        check_stop_is_justified(judge, team, change, rollout, build);
     }
     *allowed = allowed_share(rollout) > *allowed ? allowed_share(rollout) : *allowed;
 }
@@ -186,15 +187,15 @@ static bool has_uninformed_tracker(struct service_judge *judge, const struct tea
  * again. */
 static void check_standings(struct service_judge *judge, const struct change *change, const service_message *service)
 {
-    const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
+    const struct team *team = &judge->world->teams[team_index(judge, qvt_slice_text(service->name))];
     struct service_case *known = case_of(judge, team);
-    const bool is_missing = team_service(team) == NULL;
-    if (is_missing && !change_restores(change)) {
+    const bool is_missing = team_find_service(team) == NULL;
+    if (is_missing && !change_restores_records(change)) {
         known->is_from_uninformed_tracker = has_uninformed_tracker(judge, team);
     }
 
     /* Creating the service again takes a lease time, and the team may deploy its second build meanwhile. */
-    const bool begins = is_missing ? !change_restores(change) : service->settling;
+    const bool begins = is_missing ? !change_restores_records(change) : service->settling;
     known->was_forgotten |= begins && known->is_from_uninformed_tracker && team->builds > 1;
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
@@ -203,7 +204,8 @@ static void check_standings(struct service_judge *judge, const struct change *ch
         world_trace(judge->world, "  %s: build %c, standing %d, %u silos of %u, %u slots", service->name, 'a' + build,
                     (int)standing, record->silos, service->size, record->slots);
 
-        judge->rejected += standing == STANDING_REJECTED && team_standing(team_service(team), build) != standing;
+        judge->rejected +=
+            standing == STANDING_REJECTED && team_build_standing(team_find_service(team), build) != standing;
         if (standing == STANDING_PROVEN && build != 0 && !known->was_proven[build] && !known->was_forgotten) {
             BROKEN(judge, "build %c of %s is proven without the steps", 'a' + build, service->name);
         } else if (standing == STANDING_REJECTED && !known->may_be_rejected[build] && !team->asked_to_reject[build]) {
@@ -215,10 +217,11 @@ static void check_standings(struct service_judge *judge, const struct change *ch
 /* ---- claims ---- */
 
 /* Rule: a silo of a rejected build learns of the rejection. The judge skips answers from an older position. */
-void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply)
+void service_judge_check_claim(struct service_judge *judge, const struct silo *silo, const struct reply *reply)
 {
-    const service_message *service = team_service(&judge->world->teams[index_of(judge, qvt_slice_text(silo->service))]);
-    if (silo->state != SILO_SERVING || team_standing(service, silo->minor) != STANDING_REJECTED ||
+    const service_message *service =
+        team_find_service(&judge->world->teams[team_index(judge, qvt_slice_text(silo->service))]);
+    if (silo->state != SILO_SERVING || team_build_standing(service, silo->minor) != STANDING_REJECTED ||
         !position_equal(&reply->position, &judge->world->store.primary.head)) {
         return;
     }
@@ -261,9 +264,9 @@ static int64_t find_claimed_rejection_us(const struct store_node *node, uint64_t
  * force, unless a newer record showed the build as not rejected. */
 static void check_claims(struct service_judge *judge, const struct change *change, const service_message *service)
 {
-    const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
-    const bool has_settled =
-        !service->settling && team_service(team) != NULL && team_service(team)->settling && !change_restores(change);
+    const struct team *team = &judge->world->teams[team_index(judge, qvt_slice_text(service->name))];
+    const bool has_settled = !service->settling && team_find_service(team) != NULL &&
+                             team_find_service(team)->settling && !change_restores_records(change);
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
         const unsigned build = build_number_of(record->build_id);
@@ -286,7 +289,7 @@ static void check_claims(struct service_judge *judge, const struct change *chang
 
 /* ---- changes ---- */
 
-void service_judge_append(struct service_judge *judge, const struct change *change)
+void service_judge_check_change(struct service_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
@@ -312,11 +315,12 @@ enum trust { PROVEN, STANDBY, UNTRIED, TARGET, REJECTED, ABSOLUTE, TRUSTS };
 struct service_tally {
     uint32_t silos;
     uint32_t slots;
-    uint32_t carried; /* All slots if one of these builds has its full number of silos, and otherwise 0. */
+    /* ROLLOUT_SLOTS if one of these builds has its full number of silos, and otherwise 0. */
+    uint32_t carried;
     uint32_t allowed; /* The number of slots that the rollout's step allows these builds. */
 };
 
-static void add_member(struct roster *roster, qvt_slice id, uint64_t incarnation, unsigned build)
+static void add_to_roster(struct roster *roster, qvt_slice id, uint64_t incarnation, unsigned build)
 {
     struct roster_silo *member = &roster->members[roster->count++];
     QVT_ASSERT(id.len <= sizeof member->id);
@@ -326,7 +330,7 @@ static void add_member(struct roster *roster, qvt_slice id, uint64_t incarnation
 }
 
 /* Reading the silos is slow, so the judge does that only after a change. */
-const struct roster *service_judge_roster(struct service_judge *judge, const struct team *team)
+const struct roster *service_judge_eligible_silos(struct service_judge *judge, const struct team *team)
 {
     const struct store_node *node = &judge->world->store.primary;
     struct roster *roster = &case_of(judge, team)->roster;
@@ -336,14 +340,14 @@ const struct roster *service_judge_roster(struct service_judge *judge, const str
 
     *roster = (struct roster){.position = node->head};
     for (size_t i = 0; i < node->record_count; i++) {
-        const unsigned build = team_build_of(team, node->records[i]);
+        const unsigned build = team_build_of_silo(team, node->records[i]);
         const struct mirror_silo *silo = image_silo(node->records[i]);
         if (build == TEAM_BUILDS) {
             continue;
         }
         roster->running[build]++;
         if (silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect) {
-            add_member(roster, image_key(node->records[i]), silo->incarnation, build);
+            add_to_roster(roster, image_key(node->records[i]), silo->incarnation, build);
         }
     }
     return roster;
@@ -374,13 +378,15 @@ static enum trust trust_of(const service_message *service, const build_message *
     return standing == STANDING_UNTRIED ? UNTRIED : REJECTED;
 }
 
-static uint32_t capacity_of(uint32_t size, uint32_t silos)
+/* Returns how many slots `silos` silos may carry within the load limit, in a service of `size` silos. */
+static uint32_t max_slots_for_silos(uint32_t size, uint32_t silos)
 {
     return WORLD_MAX_LOAD * silos * ROLLOUT_SLOTS / (size > 0 ? size : 1);
 }
 
 /* Checks that more trusted builds get actors first. Returns a description of the violation, or NULL. */
-static const char *check_order(struct service_judge *judge, uint32_t size, const struct service_tally *tallies)
+static const char *find_trust_order_violation(struct service_judge *judge, uint32_t size,
+                                              const struct service_tally *tallies)
 {
     bool has_room = false;
     uint32_t silos = 0;
@@ -391,7 +397,7 @@ static const char *check_order(struct service_judge *judge, uint32_t size, const
         }
         judge->overflows += is_beyond && trust > STANDBY;
         has_room = has_room || tallies[trust].slots + ROUNDING_SLOTS < tallies[trust].carried ||
-                   tallies[trust].slots + ROUNDING_SLOTS < capacity_of(size, tallies[trust].silos);
+                   tallies[trust].slots + ROUNDING_SLOTS < max_slots_for_silos(size, tallies[trust].silos);
         silos += tallies[trust].silos;
     }
     return NULL;
@@ -401,12 +407,12 @@ static const char *check_order(struct service_judge *judge, uint32_t size, const
  *
  * The load limit applies only if all builds together can carry the actors. Builds with the trust ABSOLUTE do not count
  * toward that capacity. */
-static const char *check_shares(struct service_judge *judge, const struct team *team)
+static const char *find_share_violation(struct service_judge *judge, const struct team *team)
 {
-    const service_message *service = team_service(team);
-    const rollout_message *rollout = team_rollout(team);
+    const service_message *service = team_find_service(team);
+    const rollout_message *rollout = team_find_open_rollout(team);
     struct service_tally tallies[TRUSTS] = {{0, 0, 0, 0}};
-    const struct roster *roster = service_judge_roster(judge, team);
+    const struct roster *roster = service_judge_eligible_silos(judge, team);
     const uint32_t *silos = roster->silos, all = roster->count;
     uint32_t slots = 0;
     uint32_t size = service == NULL ? 0 : service->size;
@@ -446,25 +452,26 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         const uint32_t own_size = build == service->builds[0] && build->size == 0 ? service->size : build->size;
         const uint32_t carried = own_size > 0 && silos[number] >= own_size ? ROLLOUT_SLOTS : 0;
         tally->carried = carried > tally->carried ? carried : tally->carried;
-        is_overloaded |=
-            build->slots > carried + ROUNDING_SLOTS && build->slots > capacity_of(size, silos[number]) + ROUNDING_SLOTS;
+        is_overloaded |= build->slots > carried + ROUNDING_SLOTS &&
+                         build->slots > max_slots_for_silos(size, silos[number]) + ROUNDING_SLOTS;
     }
 
-    if (is_overloaded && capacity_of(size, all - tallies[ABSOLUTE].silos) >= ROLLOUT_SLOTS) {
+    if (is_overloaded && max_slots_for_silos(size, all - tallies[ABSOLUTE].silos) >= ROLLOUT_SLOTS) {
         return "a silo has more than twice its even share";
     }
-    return slots != ROLLOUT_SLOTS ? "the slots do not add up" : check_order(judge, size, tallies);
+    return slots != ROLLOUT_SLOTS ? "the slots do not add up" : find_trust_order_violation(judge, size, tallies);
 }
 
 void service_judge_turn(struct service_judge *judge, const struct team *team)
 {
     const struct world *world = judge->world;
     struct service_case *known = case_of(judge, team);
-    const char *broken = check_shares(judge, team);
+    const char *broken = find_share_violation(judge, team);
 
     for (unsigned i = 0; i < world->tracker_count; i++) {
         const struct tracker *tracker = &world->trackers[i];
-        if (tracker->up && position_equal(&tracker->head, &world->store.primary.head) && team_service(team) != NULL) {
+        if (tracker->up && position_equal(&tracker->head, &world->store.primary.head) &&
+            team_find_service(team) != NULL) {
             known->processes[i] = tracker->process;
         }
     }
@@ -478,7 +485,7 @@ void service_judge_turn(struct service_judge *judge, const struct team *team)
 /* ---- where actors go ---- */
 
 /* Returns the build that has the slot, or TEAM_BUILDS if no build has it. */
-static unsigned holder_of(const service_message *service, uint32_t slot)
+static unsigned build_of_slot(const service_message *service, uint32_t slot)
 {
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         if (rollout_rank(service->slot_order, slot) - service->builds[i]->first_rank < service->builds[i]->slots) {
@@ -489,7 +496,7 @@ static unsigned holder_of(const service_message *service, uint32_t slot)
 }
 
 /* Returns the build of an encoded CompatibleSilo, or TEAM_BUILDS if the roster lacks that silo. */
-static unsigned build_of_found(const struct roster *roster, qvt_slice found)
+static unsigned build_of_found_silo(const struct roster *roster, qvt_slice found)
 {
     struct wire_field id = {.number = 0};
     while (id.number != COMPATIBLE_SILO_FIELD_SILO_ID && wire_next(&found, &id)) {}
@@ -502,12 +509,12 @@ static unsigned build_of_found(const struct roster *roster, qvt_slice found)
 }
 
 /* Rule: for each service, a find returns exactly the eligible silos of the build that has the actor's slot. */
-static void check_answer(struct service_judge *judge, const struct team *team, const struct call_args *args,
-                         qvt_slice answer)
+static void check_found_silos(struct service_judge *judge, const struct team *team, const struct call_args *args,
+                              qvt_slice answer)
 {
     const unsigned holder =
-        holder_of(team_service(team), rollout_slot(qvt_slice_text(args->key), qvt_slice_text(args->actor_id)));
-    const struct roster *roster = service_judge_roster(judge, team);
+        build_of_slot(team_find_service(team), rollout_slot(qvt_slice_text(args->key), qvt_slice_text(args->actor_id)));
+    const struct roster *roster = service_judge_eligible_silos(judge, team);
     const uint32_t *silos = roster->silos;
     uint32_t right = 0, wrong = 0;
     struct wire_field field;
@@ -518,7 +525,7 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
 
     while (wire_next(&answer, &field)) {
         const unsigned build = field.number == FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS
-                                   ? build_of_found(roster, field.bytes)
+                                   ? build_of_found_silo(roster, field.bytes)
                                    : TEAM_BUILDS;
         right += build == holder;
         wrong += build != holder && build != TEAM_BUILDS;
@@ -532,25 +539,25 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
 }
 
 /* The judge knows only the store's current records, so it skips answers from an older position. */
-void service_judge_found(struct service_judge *judge, const struct call_args *args, const struct reply *reply)
+void service_judge_check_find(struct service_judge *judge, const struct call_args *args, const struct reply *reply)
 {
     if (!position_equal(&reply->position, &judge->world->store.primary.head)) {
         return;
     }
     for (unsigned i = 0; i < TEAMS; i++) {
-        check_answer(judge, &judge->world->teams[i], args, reply->answer);
+        check_found_silos(judge, &judge->world->teams[i], args, reply->answer);
     }
 }
 
 /* Rule: once the faults are over, the team's last build becomes current, and all its pods get ready. */
-void service_judge_end(struct service_judge *judge, const struct team *team)
+void service_judge_check_end(struct service_judge *judge, const struct team *team)
 {
-    const rollout_message *rollout = team_rollout(team);
+    const rollout_message *rollout = team_find_open_rollout(team);
     const unsigned build = team->deployment.minor;
     if (!team_is_done(team)) {
         BROKEN(judge, "the release of build %c of %s does not end: standing %d, %u of %u pods, step %d", 'a' + build,
-               team->service, (int)team_standing(team_service(team), build),
-               deployment_running(&team->deployment, build), deployment_running_all(&team->deployment),
+               team->service, (int)team_build_standing(team_find_service(team), build),
+               deployment_count_running(&team->deployment, build), deployment_count_all_running(&team->deployment),
                rollout == NULL ? -1 : (int)rollout->step);
     }
 }

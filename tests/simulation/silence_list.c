@@ -17,7 +17,7 @@ static bool is_avoided(const struct silence_list *list, const struct noted_silen
 /* ---- noting ---- */
 
 /* Returns the entry of this silo. If there is none, returns the oldest entry for reuse. */
-static struct noted_silence *entry_for(struct silence_list *list, uint64_t incarnation)
+static struct noted_silence *find_entry_or_oldest(struct silence_list *list, uint64_t incarnation)
 {
     struct noted_silence *oldest = list->entries;
     for (struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
@@ -33,7 +33,7 @@ static struct noted_silence *entry_for(struct silence_list *list, uint64_t incar
 
 void silence_list_note(struct silence_list *list, uint64_t incarnation)
 {
-    struct noted_silence *entry = entry_for(list, incarnation);
+    struct noted_silence *entry = find_entry_or_oldest(list, incarnation);
     const int64_t last_us = entry->incarnation == incarnation ? entry->length_us : 0;
     const int64_t length_us = silence_next_us(last_us, now(list) - entry->since_us);
 
@@ -41,7 +41,7 @@ void silence_list_note(struct silence_list *list, uint64_t incarnation)
     list->reports_us = earlier_of(list->reports_us, now(list) + SOON_US);
 }
 
-bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
+bool silence_list_avoids(const struct silence_list *list, uint64_t incarnation)
 {
     for (const struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
         if (entry->incarnation == incarnation) {
@@ -55,7 +55,7 @@ bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
 
 /* Delivers the report to the tracker. If the stream has closed, the report is lost. If the tracker is suspended, the
  * report waits. */
-static void run_arrival(struct event *event)
+static void deliver_report(struct event *event)
 {
     struct silence_list *list = LIST_ENTRY(event, struct silence_list, arrival);
     struct watch_client *watch = list->watch;
@@ -63,7 +63,7 @@ static void run_arrival(struct event *event)
         return;
     }
     if (!tracker_is_responsive(watch->tracker)) {
-        timeline_set(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
+        timeline_schedule(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
         return;
     }
 
@@ -113,12 +113,12 @@ void silence_list_turn(struct silence_list *list)
     make_report(list);
     list->reports_us = now(list) + REPEAT_US;
     if (list->report.silent_count + list->report.still_silent_count > 0) {
-        timeline_set(&watch->world->timeline, &list->arrival,
-                     now(list) + world_delay_us(watch->world, watch->tracker->index));
+        timeline_schedule(&watch->world->timeline, &list->arrival,
+                          now(list) + world_tracker_delay_us(watch->world, watch->tracker->index));
     }
 }
 
 void silence_list_init(struct silence_list *list, struct watch_client *watch)
 {
-    *list = (struct silence_list){.watch = watch, .arrival = {.index = EVENT_NONE, .run = run_arrival}};
+    *list = (struct silence_list){.watch = watch, .arrival = {.index = EVENT_NONE, .run = deliver_report}};
 }

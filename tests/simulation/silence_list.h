@@ -8,8 +8,8 @@
 
 struct noted_silence {
     uint64_t incarnation;
-    int64_t since_us;
-    int64_t length_us;
+    int64_t since_us;  /* When the silo last failed to answer. */
+    int64_t length_us; /* How long the caller avoids the silo from then on. */
     bool is_reported;
 };
 
@@ -35,7 +35,7 @@ void silence_list_init(struct silence_list *list, struct watch_client *watch);
 void silence_list_note(struct silence_list *list, uint64_t incarnation);
 
 /* Returns whether the caller avoids the silo now. */
-bool silence_list_has(const struct silence_list *list, uint64_t incarnation);
+bool silence_list_avoids(const struct silence_list *list, uint64_t incarnation);
 
 /* Sends a report if one is due. Call it several times a second. */
 void silence_list_turn(struct silence_list *list);

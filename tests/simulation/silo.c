@@ -33,7 +33,7 @@ static void switch_tracker(struct silo *silo)
 
 static void retry_after(struct silo *silo, int64_t delay_us)
 {
-    timeline_set(&silo->world->timeline, &silo->retry, now(silo) + delay_us);
+    timeline_schedule(&silo->world->timeline, &silo->retry, now(silo) + delay_us);
 }
 
 /* ---- writes ---- */
@@ -44,7 +44,7 @@ static void keep_claim(struct silo *silo, const struct reply *reply)
         silo->claim = reply->claim;
     }
     if (reply->claim.len > 0 && silo->world->has_services) {
-        service_judge_claim_given(&silo->world->services, silo, reply);
+        service_judge_check_claim(&silo->world->services, silo, reply);
     }
 }
 
@@ -70,7 +70,7 @@ static void begin_write(struct silo *silo, enum call_kind kind)
     }
 
     silo->args.port = 1000 + (uint32_t)(silo->world->requests % 60000);
-    world_request_id(silo->world, silo->args.request_id);
+    world_make_request_id(silo->world, silo->args.request_id);
     silo->writing = true;
     silo->gives_up_us = now(silo) + RETRY_FOR_US;
     send_write(silo);
@@ -78,7 +78,7 @@ static void begin_write(struct silo *silo, enum call_kind kind)
 
 static void schedule_heartbeat(struct silo *silo)
 {
-    timeline_set(&silo->world->timeline, &silo->next_heartbeat, now(silo) + (int64_t)silo->ttl_ms * 1000 / 3);
+    timeline_schedule(&silo->world->timeline, &silo->next_heartbeat, now(silo) + (int64_t)silo->ttl_ms * 1000 / 3);
 }
 
 static void end_process(struct silo *silo, int64_t down_us)
@@ -90,16 +90,16 @@ static void end_process(struct silo *silo, int64_t down_us)
     call_cancel(silo->call);
     call_cancel(silo->heartbeat);
     silo->call = silo->heartbeat = NULL;
-    timeline_remove(&silo->world->timeline, &silo->next_heartbeat);
+    timeline_cancel(&silo->world->timeline, &silo->next_heartbeat);
 
     if (silo->is_in_pod) {
-        timeline_remove(&silo->world->timeline, &silo->retry);
+        timeline_cancel(&silo->world->timeline, &silo->retry);
     } else {
         retry_after(silo, down_us);
     }
 }
 
-static void on_registered(struct silo *silo, const struct reply *reply)
+static void on_registration_reply(struct silo *silo, const struct reply *reply)
 {
     if (reply->status == QVT_OK) {
         keep_registration(silo, reply);
@@ -113,7 +113,7 @@ static void on_registered(struct silo *silo, const struct reply *reply)
 }
 
 /* If the outcome of a write is unknown, the silo retries it at the next tracker with the same request id. */
-static void on_write(void *data, const struct call_args *args, const struct reply *reply)
+static void on_write_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct silo *silo = data;
     silo->call = NULL;
@@ -128,7 +128,7 @@ static void on_write(void *data, const struct call_args *args, const struct repl
 
     silo->writing = false;
     if (args->kind == CALL_REGISTER) {
-        on_registered(silo, reply);
+        on_registration_reply(silo, reply);
     } else if (args->kind == CALL_UNREGISTER) {
         end_process(silo, dice_between(&silo->world->dice, 100000, 8000000));
     }
@@ -136,14 +136,14 @@ static void on_write(void *data, const struct call_args *args, const struct repl
 
 static void send_write(struct silo *silo)
 {
-    silo->call = call_new(silo->world, current_tracker(silo), &silo->args, CALL_TIMEOUT_US, on_write, silo);
+    silo->call = call_new(silo->world, current_tracker(silo), &silo->args, CALL_TIMEOUT_US, on_write_reply, silo);
 }
 
-static void run_retry(struct event *event)
+static void retry_or_restart(struct event *event)
 {
     struct silo *silo = LIST_ENTRY(event, struct silo, retry);
     if (silo->stopped_until_us > now(silo)) {
-        timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
+        timeline_schedule(&silo->world->timeline, event, silo->stopped_until_us);
     } else if (silo->state == SILO_DOWN) {
         silo_start(silo);
     } else if (silo->writing) {
@@ -165,7 +165,7 @@ static void register_again(struct silo *silo)
 
 static bool is_drained_by_release(const struct silo *silo)
 {
-    return drain_view(store_model_record(&silo->world->store, RECORD_KIND_DRAIN, qvt_slice_text(silo->id)))
+    return drain_view(store_model_find_record(&silo->world->store, RECORD_KIND_DRAIN, qvt_slice_text(silo->id)))
         .is_by_release;
 }
 
@@ -174,7 +174,7 @@ static bool is_drained_by_release(const struct silo *silo)
  *
  * If a release began the drain, the silo instead runs until the release stops it, and becomes empty even after a
  * timeout. */
-static void follow_drain(struct silo *silo, int phase)
+static void react_to_drain_phase(struct silo *silo, int phase)
 {
     const bool is_late = phase == DRAIN_PHASE_TIMED_OUT && is_drained_by_release(silo);
     const bool empties = phase == DRAIN_PHASE_UNREACHABLE || phase == DRAIN_PHASE_EMPTYING || is_late;
@@ -189,7 +189,7 @@ static void follow_drain(struct silo *silo, int phase)
     }
 }
 
-static void on_heartbeat(void *data, const struct call_args *args, const struct reply *reply)
+static void on_heartbeat_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct silo *silo = data;
     silo->heartbeat = NULL;
@@ -200,7 +200,7 @@ static void on_heartbeat(void *data, const struct call_args *args, const struct 
     if (reply->status == QVT_OK) {
         silo->is_report_open = false;
         keep_claim(silo, reply);
-        follow_drain(silo, reply->drain_phase);
+        react_to_drain_phase(silo, reply->drain_phase);
     } else if (reply->status == QVT_NOT_FOUND) {
         world_trace(silo->world, "silo %s beats: %s", silo->id, reply->reason);
         register_again(silo);
@@ -208,12 +208,12 @@ static void on_heartbeat(void *data, const struct call_args *args, const struct 
         end_process(silo, dice_between(&silo->world->dice, 500000, 8000000));
     } else if (reply->status != QVT_OK) {
         switch_tracker(silo);
-        timeline_set(&silo->world->timeline, &silo->next_heartbeat, now(silo) + 50000);
+        timeline_schedule(&silo->world->timeline, &silo->next_heartbeat, now(silo) + 50000);
     }
 }
 
 /* A report is sent again, with the same number and the same calls, until a tracker answers it. */
-static void add_report(struct silo *silo, struct call_args *args)
+static void add_call_report(struct silo *silo, struct call_args *args)
 {
     if (!silo->is_report_open) {
         silo->is_report_open = true;
@@ -229,11 +229,11 @@ static void add_report(struct silo *silo, struct call_args *args)
     args->calls = silo->reported;
 }
 
-static void run_heartbeat(struct event *event)
+static void send_heartbeat(struct event *event)
 {
     struct silo *silo = LIST_ENTRY(event, struct silo, next_heartbeat);
     if (silo->stopped_until_us > now(silo)) {
-        timeline_set(&silo->world->timeline, event, silo->stopped_until_us);
+        timeline_schedule(&silo->world->timeline, event, silo->stopped_until_us);
         return;
     }
 
@@ -243,26 +243,26 @@ static void run_heartbeat(struct event *event)
             .kind = CALL_HEARTBEAT, .incarnation = silo->incarnation, .is_empty = silo->empty_us <= now(silo)};
         memcpy(args.key, silo->id, sizeof args.key);
         if (silo->is_in_pod) {
-            add_report(silo, &args);
+            add_call_report(silo, &args);
         }
-        silo->heartbeat =
-            call_new(silo->world, current_tracker(silo), &args, (int64_t)silo->ttl_ms * 1000 / 6, on_heartbeat, silo);
+        silo->heartbeat = call_new(silo->world, current_tracker(silo), &args, (int64_t)silo->ttl_ms * 1000 / 6,
+                                   on_heartbeat_reply, silo);
     }
 }
 
 /* ---- starting and ending processes ---- */
 
-static void init_down(struct silo *silo, struct world *world, unsigned index)
+static void init_without_process(struct silo *silo, struct world *world, unsigned index)
 {
     *silo = (struct silo){.world = world, .state = SILO_DOWN};
     snprintf(silo->id, sizeof silo->id, "s%u", index);
-    silo->retry = (struct event){.index = EVENT_NONE, .run = run_retry};
-    silo->next_heartbeat = (struct event){.index = EVENT_NONE, .run = run_heartbeat};
+    silo->retry = (struct event){.index = EVENT_NONE, .run = retry_or_restart};
+    silo->next_heartbeat = (struct event){.index = EVENT_NONE, .run = send_heartbeat};
 }
 
 void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, unsigned minor, uint32_t ttl_ms)
 {
-    init_down(silo, world, number);
+    init_without_process(silo, world, number);
     silo->is_in_pod = true;
     silo->minor = minor;
     silo->ttl_ms = ttl_ms;
@@ -270,9 +270,10 @@ void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, u
 
 void silo_init(struct silo *silo, struct world *world, unsigned index)
 {
-    init_down(silo, world, index);
+    init_without_process(silo, world, index);
     silo->ttl_ms = (2000 + 1000 * dice_roll(&world->dice, 4)) * (world->time_scale > 1 ? 10 : 1);
-    timeline_set(&world->timeline, &silo->retry, world->timeline.now_us + dice_between(&world->dice, 1000000, 9000000));
+    timeline_schedule(&world->timeline, &silo->retry,
+                      world->timeline.now_us + dice_between(&world->dice, 1000000, 9000000));
 }
 
 void silo_start(struct silo *silo)
@@ -312,13 +313,13 @@ void silo_leave(struct silo *silo)
 {
     if (silo->state != SILO_DOWN && silo->state != SILO_LEAVING) {
         call_cancel(silo->call);
-        timeline_remove(&silo->world->timeline, &silo->retry);
+        timeline_cancel(&silo->world->timeline, &silo->retry);
         silo->state = SILO_LEAVING;
         begin_write(silo, CALL_UNREGISTER);
     }
 }
 
-void silo_stop(struct silo *silo, int64_t until_us)
+void silo_suspend_until(struct silo *silo, int64_t until_us)
 {
     if (silo->state != SILO_DOWN && until_us > silo->stopped_until_us) {
         world_trace(silo->world, "silo %s is stopped for %lld ms", silo->id, (long long)(until_us - now(silo)) / 1000);

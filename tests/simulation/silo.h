@@ -11,20 +11,20 @@ struct silo {
     struct world *world;
     char id[16];
     enum silo_state state;
-    uint8_t instance[16];
+    uint8_t instance[16]; /* The random id of the process. */
     uint64_t incarnation; /* The number that the tracker gave this process, or 0 before it registers. */
     char store_id[STORE_ID_LEN + 1u];
     struct encoded_claim claim;
-    uint32_t ttl_ms;
-    unsigned types;
-    unsigned minor;    /* The silo offers the version 1.MINOR.0. */
-    int64_t empty_us;  /* When the draining silo will have no actors left, or INT64_MAX. */
-    unsigned endpoint; /* The index of the tracker that the silo calls. */
-    int64_t stopped_until_us;
-    struct call_args args; /* The arguments of the current write, which are kept for retries. */
-    bool writing;          /* A write is in flight or waits for a retry. */
-    int64_t gives_up_us;
-    struct call *call; /* The write that is in flight, or NULL. */
+    uint32_t ttl_ms;          /* The length of the lease. */
+    unsigned types;           /* A bit mask like call_args.types. */
+    unsigned minor;           /* The silo offers the version 1.MINOR.0. */
+    int64_t empty_us;         /* When the draining silo will have no actors left, or INT64_MAX. */
+    unsigned endpoint;        /* The index of the tracker that the silo calls. */
+    int64_t stopped_until_us; /* The process is suspended until this time. */
+    struct call_args args;    /* The arguments of the current write, which are kept for retries. */
+    bool writing;             /* A write is in flight or waits for a retry. */
+    int64_t gives_up_us;      /* When the silo stops retrying the write. */
+    struct call *call;        /* The write that is in flight, or NULL. */
     struct call *heartbeat;
     struct event retry; /* Retries the write, or starts the next process. */
     struct event next_heartbeat;
@@ -55,7 +55,7 @@ void silo_kill(struct silo *silo, int64_t down_us);
 void silo_leave(struct silo *silo);
 
 /* Suspends the process until until_us, as SIGSTOP does. */
-void silo_stop(struct silo *silo, int64_t until_us);
+void silo_suspend_until(struct silo *silo, int64_t until_us);
 
 /* Sends a random update, registration or unregistration. Does nothing unless the silo is registered, runs, and has no
  * write in progress. */

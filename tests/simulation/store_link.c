@@ -33,7 +33,7 @@ enum { TICK_US = 1000000, POLL_US = 500000, LEASE_REFRESH_US = 900000, TRIES_MAX
 
 /* One request to the store, together with its answer. */
 struct request {
-    struct event event; /* Must be the first member, because run_request casts it. */
+    struct event event; /* Must be the first member, because advance_request casts it. */
     struct list in_log;
     struct store_link *link;
     struct link_log *log; /* NULL for REQUEST_LIST. */
@@ -77,7 +77,7 @@ struct link_log {
     bool appending;
     struct event notification;
     struct event tick;
-    int64_t polled_us;
+    int64_t polled_us;        /* When the tracker last asked for expired leases, by its monotonic clock. */
     struct lease_views views; /* The tracker's cache of leases. The product's Redis store uses the same code. */
 };
 
@@ -213,7 +213,7 @@ static void clear_answer(struct request *request)
 
 static void free_request(struct request *request)
 {
-    timeline_remove(&request->link->world->timeline, &request->event);
+    timeline_cancel(&request->link->world->timeline, &request->event);
     list_remove(&request->in_log);
     clear_answer(request);
     free(request->leases);
@@ -246,12 +246,12 @@ static void deliver_load(struct request *request, bool answered)
         lease_views_apply_silo(&log->views, request->records[i], wall_us(log->link));
     }
 
-    store_link_notify(request->link);
+    store_link_schedule_notifications(request->link);
     request->on_load(request->data, QVT_OK, &snapshot, NULL);
 }
 
 /* Updates the tracker's position, turn and cached leases from the answer to an append. */
-static void note_append(struct request *request)
+static void apply_append_result(struct request *request)
 {
     struct link_log *log = request->log;
     const struct store_append *append = request->append;
@@ -285,13 +285,13 @@ static void deliver_append(struct request *request, bool answered)
         request->on_append(request->data, STORE_UNCERTAIN, NULL, 0, NULL);
     } else {
         bool own = request->answer.outcome == STORE_APPENDED;
-        note_append(request);
+        apply_append_result(request);
         request->on_append(request->data, request->answer.outcome, own ? NULL : request->answer.missed,
                            own ? 0 : request->answer.missed_count, NULL);
     }
 
     if (!link->dead) {
-        store_link_notify(link);
+        store_link_schedule_notifications(link);
     }
 }
 
@@ -312,7 +312,7 @@ static void deliver_tick(struct request *request, bool answered)
 {
     struct link_log *log = request->log;
     if (answered && !position_equal(&request->head, &log->delivered)) {
-        store_link_notify(request->link);
+        store_link_schedule_notifications(request->link);
     }
     if (answered && log->loaded) {
         refresh_lease_ends(log);
@@ -369,14 +369,14 @@ static void send_again(struct request *request, int64_t delay_us)
 {
     clear_answer(request);
     request->stage = STAGE_TO_STORE;
-    timeline_set(&request->link->world->timeline, &request->event, now(request->link) + delay_us);
+    timeline_schedule(&request->link->world->timeline, &request->event, now(request->link) + delay_us);
 }
 
 static void lose_request(struct request *request)
 {
     struct world *world = request->link->world;
     request->stage = STAGE_LOST;
-    timeline_set(&world->timeline, &request->event, now(request->link) + dice_between(&world->dice, 1000, 400000));
+    timeline_schedule(&world->timeline, &request->event, now(request->link) + dice_between(&world->dice, 1000, 400000));
 }
 
 static void arrive_at_store(struct request *request)
@@ -390,7 +390,8 @@ static void arrive_at_store(struct request *request)
 
     execute_request(request);
     request->stage = STAGE_TO_TRACKER;
-    timeline_set(&world->timeline, &request->event, now(request->link) + world_delay_us(world, request->link->tracker));
+    timeline_schedule(&world->timeline, &request->event,
+                      now(request->link) + world_tracker_delay_us(world, request->link->tracker));
     if (world_loses_message(world)) {
         lose_request(request);
     }
@@ -402,18 +403,18 @@ static void retry_or_fail(struct request *request)
     struct world *world = request->link->world;
     if (request->kind == REQUEST_APPEND && !request->unsent && ++request->tries < TRIES_MAX &&
         dice_per_mille(&world->dice, 600)) {
-        send_again(request, world_delay_us(world, request->link->tracker));
+        send_again(request, world_tracker_delay_us(world, request->link->tracker));
         return;
     }
     finish_request(request, false);
 }
 
-static void run_request(struct event *event)
+static void advance_request(struct event *event)
 {
     struct request *request = (struct request *)(void *)event;
     struct store_link *link = request->link;
     if (request->stage != STAGE_TO_STORE && link->stopped_until_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_until_us);
+        timeline_schedule(&link->world->timeline, event, link->stopped_until_us);
     } else if (request->stage == STAGE_TO_STORE) {
         arrive_at_store(request);
     } else if (request->stage == STAGE_LOST) {
@@ -427,7 +428,7 @@ static void run_request(struct event *event)
     }
 }
 
-static void drop_request(struct event *event)
+static void abort_on_leftover_request(struct event *event)
 {
     /* This must never run, because each tracker ends its requests before the timeline is freed. */
     QVT_ASSERT(event == NULL);
@@ -436,7 +437,7 @@ static void drop_request(struct event *event)
 static struct request *make_request(struct store_link *link, struct link_log *log, enum request_kind kind, void *data)
 {
     struct request *request = allocate(1, sizeof *request);
-    request->event = (struct event){.index = EVENT_NONE, .run = run_request, .drop = drop_request};
+    request->event = (struct event){.index = EVENT_NONE, .run = advance_request, .drop = abort_on_leftover_request};
     request->link = link;
     request->log = log;
     request->kind = kind;
@@ -453,7 +454,8 @@ static void send_request(struct request *request)
         return;
     }
     list_push_back(request->log != NULL ? &request->log->requests : &link->list_requests, &request->in_log);
-    timeline_set(&link->world->timeline, &request->event, now(link) + world_delay_us(link->world, link->tracker));
+    timeline_schedule(&link->world->timeline, &request->event,
+                      now(link) + world_tracker_delay_us(link->world, link->tracker));
 }
 
 /* ---- notifications and ticks ---- */
@@ -462,12 +464,12 @@ static void schedule_notification(struct link_log *log)
 {
     struct store_link *link = log->link;
     if (log->loaded && !log->appending && log->notification.index == EVENT_NONE) {
-        timeline_set(&link->world->timeline, &log->notification,
-                     now(link) + world_delay_us(link->world, link->tracker));
+        timeline_schedule(&link->world->timeline, &log->notification,
+                          now(link) + world_tracker_delay_us(link->world, link->tracker));
     }
 }
 
-void store_link_notify(struct store_link *link)
+void store_link_schedule_notifications(struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
         schedule_notification(LIST_ENTRY(node, struct link_log, in_link));
@@ -506,7 +508,7 @@ static void deliver_new_changes(struct link_log *log)
     free(changes);
 }
 
-static void run_notification(struct event *event)
+static void deliver_or_postpone_changes(struct event *event)
 {
     struct link_log *log = LIST_ENTRY(event, struct link_log, notification);
     struct store_link *link = log->link;
@@ -515,9 +517,9 @@ static void run_notification(struct event *event)
     }
 
     if (link->stopped_until_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_until_us);
+        timeline_schedule(&link->world->timeline, event, link->stopped_until_us);
     } else if (link->cut || !store_of(link)->up) {
-        timeline_set(&link->world->timeline, event, now(link) + dice_between(&link->world->dice, 50000, 300000));
+        timeline_schedule(&link->world->timeline, event, now(link) + dice_between(&link->world->dice, 50000, 300000));
     } else {
         deliver_new_changes(log);
     }
@@ -543,16 +545,16 @@ static void refresh_lease_ends(struct link_log *log)
     send_request(request);
 }
 
-static void run_tick(struct event *event)
+static void send_tick(struct event *event)
 {
     struct link_log *log = LIST_ENTRY(event, struct link_log, tick);
     struct store_link *link = log->link;
     if (link->stopped_until_us > now(link)) {
-        timeline_set(&link->world->timeline, event, link->stopped_until_us);
+        timeline_schedule(&link->world->timeline, event, link->stopped_until_us);
         return;
     }
     send_request(make_request(link, log, REQUEST_TICK, NULL));
-    timeline_set(&link->world->timeline, event, now(link) + TICK_US);
+    timeline_schedule(&link->world->timeline, event, now(link) + TICK_US);
 }
 
 /* ---- the store's operations ---- */
@@ -578,13 +580,13 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
 
     log->base.store = base;
     log->link = link;
-    log->notification = (struct event){.index = EVENT_NONE, .run = run_notification};
-    log->tick = (struct event){.index = EVENT_NONE, .run = run_tick};
+    log->notification = (struct event){.index = EVENT_NONE, .run = deliver_or_postpone_changes};
+    log->tick = (struct event){.index = EVENT_NONE, .run = send_tick};
     list_init(&log->requests);
 
     list_push_back(&link->logs, &log->in_link);
     log->base.connected_us = monotonic_us(link);
-    timeline_set(&link->world->timeline, &log->tick, now(link) + TICK_US);
+    timeline_schedule(&link->world->timeline, &log->tick, now(link) + TICK_US);
     *out = &log->base;
     return QVT_OK;
 }
@@ -598,8 +600,8 @@ static void close_log(struct store_log *base)
         free_request(request);
     }
 
-    timeline_remove(&log->link->world->timeline, &log->notification);
-    timeline_remove(&log->link->world->timeline, &log->tick);
+    timeline_cancel(&log->link->world->timeline, &log->notification);
+    timeline_cancel(&log->link->world->timeline, &log->tick);
     list_remove(&log->in_link);
     lease_views_deinit(&log->views);
     free(log);
@@ -651,7 +653,7 @@ static void drop_leases(struct store_log *base, const uint64_t *incarnations, si
     send_request(request);
 }
 
-static void list_lapsed(struct store_log *base, size_t max, store_on_lapsed on_lapsed, void *data)
+static void list_lapsed_leases(struct store_log *base, size_t max, store_on_lapsed on_lapsed, void *data)
 {
     struct request *request = make_request(link_of(base), (struct link_log *)(void *)base, REQUEST_LAPSED, data);
     request->on_lapsed = on_lapsed;
@@ -660,7 +662,7 @@ static void list_lapsed(struct store_log *base, size_t max, store_on_lapsed on_l
     send_request(request);
 }
 
-static int64_t next_lapse_us(const struct store_log *base)
+static int64_t next_lease_poll_us(const struct store_log *base)
 {
     return ((const struct link_log *)(const void *)base)->polled_us + POLL_US;
 }
@@ -718,8 +720,8 @@ static void collect_values(struct store_log *base, const char *key, store_on_col
 static const struct store_lease_ops lease_ops = {
     .renew = renew_lease,
     .drop = drop_leases,
-    .lapsed = list_lapsed,
-    .next_lapse_us = next_lapse_us,
+    .lapsed = list_lapsed_leases,
+    .next_lapse_us = next_lease_poll_us,
     .remaining_ms = lease_remaining_ms,
     .count = count_leases,
 };
@@ -749,7 +751,7 @@ static const struct store_ops link_ops = {
     .leases = &lease_ops,
 };
 
-void store_link_reconnect(struct store_link *link)
+void store_link_note_reconnect(struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
         LIST_ENTRY(node, struct link_log, in_link)->base.connected_us = monotonic_us(link);
@@ -768,10 +770,10 @@ void store_link_init(struct store_link *link, struct world *world, unsigned trac
     list_init(&link->logs);
 }
 
-static void fail_first(struct list *requests)
+static void fail_first_request(struct list *requests)
 {
     struct request *request = LIST_ENTRY(requests->next, struct request, in_log);
-    timeline_remove(&request->link->world->timeline, &request->event);
+    timeline_cancel(&request->link->world->timeline, &request->event);
     request->stage = STAGE_LOST;
     finish_request(request, false);
 }
@@ -780,11 +782,11 @@ void store_link_kill(struct store_link *link)
 {
     link->dead = true;
     while (!list_is_empty(&link->list_requests)) {
-        fail_first(&link->list_requests);
+        fail_first_request(&link->list_requests);
     }
 }
 
-static struct link_log *first_waiting(const struct store_link *link)
+static struct link_log *find_log_with_requests(const struct store_link *link)
 {
     for (struct list *node = link->logs.next; node != &link->logs; node = node->next) {
         struct link_log *log = LIST_ENTRY(node, struct link_log, in_link);
@@ -797,7 +799,7 @@ static struct link_log *first_waiting(const struct store_link *link)
 
 void store_link_fail_all(struct store_link *link)
 {
-    for (struct link_log *log = first_waiting(link); log != NULL; log = first_waiting(link)) {
-        fail_first(&log->requests);
+    for (struct link_log *log = find_log_with_requests(link); log != NULL; log = find_log_with_requests(link)) {
+        fail_first_request(&log->requests);
     }
 }

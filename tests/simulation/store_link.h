@@ -39,9 +39,9 @@ void store_link_kill(struct store_link *link);
 void store_link_fail_all(struct store_link *link);
 
 /* Records that the link has just connected again, as it does after a fail-over. */
-void store_link_reconnect(struct store_link *link);
+void store_link_note_reconnect(struct store_link *link);
 
 /* Schedules the delivery of the store's new changes to the tracker, after a network delay. */
-void store_link_notify(struct store_link *link);
+void store_link_schedule_notifications(struct store_link *link);
 
 #endif

@@ -18,15 +18,15 @@ struct store_write {
     size_t change_count;
     struct model_lease *leases; /* The leases that the write grants or renews. */
     size_t lease_count;
-    uint64_t *ends;
+    uint64_t *ends; /* The incarnations whose leases the write deletes. */
     size_t end_count;
-    uint64_t keep_from;
-    bool grants;
+    uint64_t keep_from; /* The oldest revision that stays in the history. */
+    bool grants;        /* The write may create leases, and not only renew them. */
 };
 
 /* ---- the data of one node ---- */
 
-static size_t find_record(const struct store_node *node, uint32_t kind, qvt_slice key)
+static size_t find_record_index(const struct store_node *node, uint32_t kind, qvt_slice key)
 {
     size_t i = 0;
     while (i < node->record_count &&
@@ -38,7 +38,7 @@ static size_t find_record(const struct store_node *node, uint32_t kind, qvt_slic
 
 static void remove_record(struct store_node *node, uint32_t kind, qvt_slice key)
 {
-    size_t i = find_record(node, kind, key);
+    size_t i = find_record_index(node, kind, key);
     if (i < node->record_count) {
         image_unref(node->records[i]);
         node->records[i] = node->records[--node->record_count];
@@ -210,7 +210,7 @@ int64_t store_model_now_us(const struct store_model *store, int64_t timeline_us)
     return timeline_us + store->clock_offset_us;
 }
 
-static void renew_all(struct store_node *node, int64_t now_us)
+static void renew_all_leases(struct store_node *node, int64_t now_us)
 {
     for (size_t i = 0; i < node->lease_count; i++) {
         node->leases[i].end_us = now_us + (int64_t)node->leases[i].ttl_ms * 1000;
@@ -222,8 +222,8 @@ void store_model_tick(struct store_model *store, int64_t now_us)
     struct store_node *node = &store->primary;
     int64_t gap_us = now_us - node->tick_us;
     if (node->tick_us != 0 && (gap_us < 0 || gap_us > STORE_MODEL_TICK_GAP_US)) {
-        renew_all(node, now_us);
-        renew_all(&store->standby, now_us);
+        renew_all_leases(node, now_us);
+        renew_all_leases(&store->standby, now_us);
     }
 
     store->stepped = false;
@@ -250,20 +250,20 @@ size_t store_model_changes_after(const struct store_model *store, const struct p
 }
 
 /* A turn also ends if the clock steps back, as it does in the product's Lua script. */
-static bool turn_lasts(const struct append_turn *turn, int64_t now_us)
+static bool is_turn_active(const struct append_turn *turn, int64_t now_us)
 {
     return turn->conflicts > 0 && now_us < turn->until_us && turn->until_us <= now_us + STORE_MODEL_TURN_US;
 }
 
 static bool is_turn_of_other_tracker(const struct store_model *store, unsigned tracker, int64_t now_us)
 {
-    return turn_lasts(&store->turn, now_us) && store->turn.tracker != tracker;
+    return is_turn_active(&store->turn, now_us) && store->turn.tracker != tracker;
 }
 
-static void note_conflict(struct store_model *store, unsigned tracker, unsigned conflicts, int64_t now_us)
+static void grant_turn_after_conflict(struct store_model *store, unsigned tracker, unsigned conflicts, int64_t now_us)
 {
     struct append_turn *turn = &store->turn;
-    if (!turn_lasts(turn, now_us) || turn->tracker == tracker || conflicts > turn->conflicts) {
+    if (!is_turn_active(turn, now_us) || turn->tracker == tracker || conflicts > turn->conflicts) {
         *turn = (struct append_turn){tracker, conflicts, now_us + STORE_MODEL_TURN_US};
     }
 }
@@ -305,7 +305,7 @@ static struct store_write *make_write(const struct store_append *append, int64_t
     return write;
 }
 
-static bool is_own_retry(const struct store_append *append, const struct append_result *answer)
+static bool is_already_appended(const struct store_append *append, const struct append_result *answer)
 {
     return answer->missed_count > 0 && answer->missed[0]->position.token == append->changes[0]->position.token;
 }
@@ -314,7 +314,7 @@ static void answer_conflict(struct store_model *store, const struct store_append
 {
     answer->outcome = STORE_CONFLICT;
     answer->missed_count = store_model_changes_after(store, append->expected, &answer->missed);
-    if (is_own_retry(append, answer)) {
+    if (is_already_appended(append, answer)) {
         answer->outcome = STORE_APPENDED;
     }
 }
@@ -326,7 +326,7 @@ void store_model_append(struct store_model *store, const struct store_append *ap
     store_model_tick(store, now_us);
 
     if (!position_equal(append->expected, &store->primary.head)) {
-        note_conflict(store, tracker, conflicts + 1, now_us);
+        grant_turn_after_conflict(store, tracker, conflicts + 1, now_us);
         answer_conflict(store, append, answer);
         answer->turn_left_us = is_turn_of_other_tracker(store, tracker, now_us) ? store->turn.until_us - now_us : 0;
         return;
@@ -394,7 +394,7 @@ void store_model_drop_leases(struct store_model *store, const struct position *s
     commit_write(store, write, timeline_us);
 }
 
-static int compare_ends(const void *a, const void *b)
+static int compare_lease_ends(const void *a, const void *b)
 {
     int64_t left = ((const struct model_lease *)a)->end_us;
     int64_t right = ((const struct model_lease *)b)->end_us;
@@ -405,7 +405,7 @@ size_t store_model_list_lapsed(struct store_model *store, int64_t now_us, uint64
 {
     struct store_node *node = &store->primary;
     size_t count = 0;
-    qsort(node->leases, node->lease_count, sizeof node->leases[0], compare_ends);
+    qsort(node->leases, node->lease_count, sizeof node->leases[0], compare_lease_ends);
     while (count < max && count < node->lease_count && node->leases[count].end_us <= now_us) {
         out[count] = node->leases[count].incarnation;
         count++;
@@ -452,7 +452,7 @@ void store_model_fail_over(struct store_model *store, int64_t timeline_us)
     store->on_changed(store->data);
 }
 
-void store_model_empty(struct store_model *store)
+void store_model_lose_all_data(struct store_model *store)
 {
     published_deinit(&store->published);
     published_init(&store->published);
@@ -508,8 +508,8 @@ void store_model_delete_cluster(struct store_model *store, const struct position
     }
 }
 
-struct image *store_model_record(const struct store_model *store, uint32_t kind, qvt_slice key)
+struct image *store_model_find_record(const struct store_model *store, uint32_t kind, qvt_slice key)
 {
-    size_t i = find_record(&store->primary, kind, key);
+    size_t i = find_record_index(&store->primary, kind, key);
     return i < store->primary.record_count ? store->primary.records[i] : NULL;
 }

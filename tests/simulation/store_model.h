@@ -124,7 +124,7 @@ void store_model_tick(struct store_model *store, int64_t now_us);
 void store_model_fail_over(struct store_model *store, int64_t timeline_us);
 
 /* Deletes all data of the primary and the standby, as a restart of Redis without persistence does. */
-void store_model_empty(struct store_model *store);
+void store_model_lose_all_data(struct store_model *store);
 
 /* Deletes the cluster's records, history and leases. Does nothing unless `seen` is still the head. */
 void store_model_delete_cluster(struct store_model *store, const struct position *seen);
@@ -133,6 +133,6 @@ void store_model_delete_cluster(struct store_model *store, const struct position
 void store_model_change_id(struct store_model *store, const struct position *seen, const char *store_id);
 
 /* Returns the primary's record, or NULL if there is none. The pointer is valid until the store changes. */
-struct image *store_model_record(const struct store_model *store, uint32_t kind, qvt_slice key);
+struct image *store_model_find_record(const struct store_model *store, uint32_t kind, qvt_slice key);
 
 #endif

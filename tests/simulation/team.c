@@ -32,24 +32,24 @@ static int64_t now(const struct team *team)
     return team->world->timeline.now_us;
 }
 
-const struct team *team_of(const struct world *world, qvt_slice service)
+const struct team *team_of_service(const struct world *world, qvt_slice service)
 {
     return &world->teams[qvt_slice_equal(service, qvt_slice_text(world->teams[0].service)) ? 0 : 1];
 }
 
 /* ---- what the store has ---- */
 
-const service_message *team_service(const struct team *team)
+const service_message *team_find_service(const struct team *team)
 {
     const struct image *image =
-        store_model_record(&team->world->store, RECORD_KIND_SERVICE, qvt_slice_text(team->service));
+        store_model_find_record(&team->world->store, RECORD_KIND_SERVICE, qvt_slice_text(team->service));
     return image == NULL ? NULL : image_message(image);
 }
 
-const rollout_message *team_rollout(const struct team *team)
+const rollout_message *team_find_open_rollout(const struct team *team)
 {
     const struct store_node *node = &team->world->store.primary;
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     for (size_t i = 0; service != NULL && service->rollout != 0 && i < node->record_count; i++) {
         const rollout_message *rollout =
             image_kind(node->records[i]) == RECORD_KIND_ROLLOUT ? image_message(node->records[i]) : NULL;
@@ -70,13 +70,13 @@ const build_message *team_find_build(const service_message *service, unsigned bu
     return NULL;
 }
 
-enum proto_standing team_standing(const service_message *service, unsigned build)
+enum proto_standing team_build_standing(const service_message *service, unsigned build)
 {
     const build_message *found = team_find_build(service, build);
     return found == NULL ? STANDING_UNSPECIFIED : (enum proto_standing)found->standing;
 }
 
-unsigned team_build_of(const struct team *team, const struct image *image)
+unsigned team_build_of_silo(const struct team *team, const struct image *image)
 {
     const struct mirror_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
     if (!silo_lives(silo)) {
@@ -88,27 +88,27 @@ unsigned team_build_of(const struct team *team, const struct image *image)
                : TEAM_BUILDS;
 }
 
-unsigned team_current(const service_message *service)
+unsigned team_current_build(const service_message *service)
 {
     return build_number_of(service->builds[0]->build_id);
 }
 
-static unsigned target_of(const rollout_message *rollout)
+static unsigned target_build_of(const rollout_message *rollout)
 {
     return build_number_of(rollout->target_build->build_id);
 }
 
 /* Returns whether all pods have the team's last build, and that build is current. */
-static bool has_settled(const struct team *team)
+static bool runs_only_current_build(const struct team *team)
 {
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     return service != NULL && service->rollout == 0 && !service->settling &&
-           team_current(service) == team->deployment.minor && !deployment_has_other_images(&team->deployment);
+           team_current_build(service) == team->deployment.minor && !deployment_has_other_images(&team->deployment);
 }
 
 bool team_is_done(const struct team *team)
 {
-    return has_settled(team) && deployment_is_done(&team->deployment);
+    return runs_only_current_build(team) && deployment_is_done(&team->deployment);
 }
 
 /* ---- calls of actors ---- */
@@ -118,43 +118,43 @@ bool team_is_done(const struct team *team)
 static void serve_calls(struct team *team)
 {
     struct deployment *deployment = &team->deployment;
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     double slots[DEPLOYMENT_PODS], all = 0;
 
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         const struct pod *pod = &deployment->pods[i];
-        const build_message *build = pod_runs(pod) ? team_find_build(service, pod->silo.minor) : NULL;
-        slots[i] = build == NULL ? 0 : (double)build->slots / deployment_running(deployment, pod->silo.minor);
+        const build_message *build = pod_is_running(pod) ? team_find_build(service, pod->silo.minor) : NULL;
+        slots[i] = build == NULL ? 0 : (double)build->slots / deployment_count_running(deployment, pod->silo.minor);
         all += slots[i];
     }
 
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         struct pod *pod = &deployment->pods[i];
-        if (pod_runs(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(team)) {
-            pod_serve(pod, all > 0 ? slots[i] / all : 1.0 / deployment_running_all(deployment),
-                      team->shows_flaw[pod->silo.minor] ? 0.5 : 0, false);
+        if (pod_is_running(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(team)) {
+            pod_serve_calls(pod, all > 0 ? slots[i] / all : 1.0 / deployment_count_all_running(deployment),
+                            team->shows_flaw[pod->silo.minor] ? 0.5 : 0, false);
         }
     }
 }
 
-static void on_found(void *data, const struct call_args *args, const struct reply *reply)
+static void on_find_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct team *team = data;
     if (reply->status == QVT_OK) {
-        service_judge_found(&team->world->services, args, reply);
+        service_judge_check_find(&team->world->services, args, reply);
     }
 }
 
-static void find_actor(struct team *team)
+static void send_random_find(struct team *team)
 {
     struct call_args args = {.kind = CALL_FIND, .key = RELEASE_TYPE};
     (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&team->world->dice, ACTORS));
-    call_new(team->world, world_any_tracker(team->world), &args, TURN_US, on_found, team);
+    call_new(team->world, world_pick_tracker(team->world), &args, TURN_US, on_find_reply, team);
 }
 
 /* ---- what the team does ---- */
 
-static void on_end(void *data, const struct call_args *args, const struct reply *reply)
+static void on_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct team *team = data;
     team->call = NULL;
@@ -166,8 +166,8 @@ static void send_request(struct team *team, struct call_args args)
 {
     args.service = team->service;
     (void)snprintf(args.key, sizeof args.key, "%s", team->service);
-    world_request_id(team->world, args.request_id);
-    team->call = call_new(team->world, world_any_tracker(team->world), &args, CALL_TIMEOUT_US, on_end, team);
+    world_make_request_id(team->world, args.request_id);
+    team->call = call_new(team->world, world_pick_tracker(team->world), &args, CALL_TIMEOUT_US, on_reply, team);
 }
 
 static struct call_args args_with_steps(const struct team *team, enum call_kind kind)
@@ -193,7 +193,7 @@ static void control_rollout(struct team *team, const rollout_message *rollout, i
 
 /* Sends a random ControlBuild request. It rejects a random build, or it allows or forbids the deployed or next build to
  * skip its steps. */
-static void control_build(struct team *team)
+static void send_random_build_command(struct team *team)
 {
     struct dice *dice = &team->world->dice;
     struct call_args args = {.kind = CALL_CONTROL_BUILD, .action = BUILD_ACTION_REJECT + (int)dice_roll(dice, 3)};
@@ -218,9 +218,9 @@ void team_deploy(struct team *team, unsigned build)
                 (int)team->flawed_steps[build]);
     if (build != team->deployment.minor) {
         const bool is_undo = build + 1 < team->builds || build < team->deployment.minor ||
-                             team_standing(team_service(team), build) == STANDING_PROVEN;
+                             team_build_standing(team_find_service(team), build) == STANDING_PROVEN;
         team->applied_us = now(team);
-        team->is_applied_again = is_undo || !has_settled(team);
+        team->is_applied_again = is_undo || !runs_only_current_build(team);
     }
 
     team->deployment.minor = build;
@@ -228,17 +228,17 @@ void team_deploy(struct team *team, unsigned build)
 }
 
 /* Drains a random silo by hand, even if callers need it. */
-static void drain_silo(struct team *team)
+static void drain_random_silo(struct team *team)
 {
     const struct pod *pod = &team->deployment.pods[dice_roll(&team->world->dice, 2 * team->deployment.replicas)];
-    if (!pod_runs(pod)) {
+    if (!pod_is_running(pod)) {
         return;
     }
 
     struct call_args args = {.kind = CALL_DRAIN, .step_ms = DRAIN_MS};
     memcpy(args.key, pod->silo.id, sizeof args.key);
-    world_request_id(team->world, args.request_id);
-    team->call = call_new(team->world, world_any_tracker(team->world), &args, CALL_TIMEOUT_US, on_end, team);
+    world_make_request_id(team->world, args.request_id);
+    team->call = call_new(team->world, world_pick_tracker(team->world), &args, CALL_TIMEOUT_US, on_reply, team);
 }
 
 static void deploy_new_build(struct team *team, uint32_t flawed_step)
@@ -284,8 +284,8 @@ static void deploy_random_build(struct team *team)
 static void start_rollout_if_missing(struct team *team, const service_message *service, const rollout_message *rollout)
 {
     const unsigned build = team->deployment.minor;
-    if (!team->world->faults_are_over || team_standing(service, build) != STANDING_UNTRIED ||
-        (rollout != NULL && target_of(rollout) == build)) {
+    if (!team->world->faults_are_over || team_build_standing(service, build) != STANDING_UNTRIED ||
+        (rollout != NULL && target_build_of(rollout) == build)) {
         team->waits_us = now(team);
     } else if (now(team) - team->waits_us > 6 * team->world->limits.gone_after_us) {
         team->has_started_by_hand = true;
@@ -295,10 +295,10 @@ static void start_rollout_if_missing(struct team *team, const service_message *s
 
 /* Reacts to the state of the release. This runs about once a second and acts in 10 % of the runs, so a reaction takes
  * about 10 s. */
-static void follow_release(struct team *team, const service_message *service)
+static void react_to_release_state(struct team *team, const service_message *service)
 {
     struct dice *dice = &team->world->dice;
-    const rollout_message *rollout = team_rollout(team);
+    const rollout_message *rollout = team_find_open_rollout(team);
     const enum proto_rollout_state state =
         rollout == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)rollout->state;
     start_rollout_if_missing(team, service, rollout);
@@ -311,17 +311,17 @@ static void follow_release(struct team *team, const service_message *service)
         control_rollout(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
     } else if (now(team) - team->stuck_since_us > PATIENCE_US) {
         control_rollout(team, rollout, ACTION(ROLL_BACK));
-    } else if (team_standing(service, team->deployment.minor) == STANDING_REJECTED) {
-        team_deploy(team, team_current(service));
+    } else if (team_build_standing(service, team->deployment.minor) == STANDING_REJECTED) {
+        team_deploy(team, team_current_build(service));
         if (dice_per_mille(dice, 500)) {
             deploy_new_build(team, TEAM_NEVER);
         }
     } else if (!team->world->faults_are_over && dice_per_mille(dice, 150)) {
         control_rollout(team, rollout, dice_per_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
     } else if (!team->world->faults_are_over && dice_per_mille(dice, 250)) {
-        control_build(team);
+        send_random_build_command(team);
     } else if (!team->world->faults_are_over && team->world->has_version_callers && dice_per_mille(dice, 150)) {
-        drain_silo(team);
+        drain_random_silo(team);
     }
 }
 
@@ -341,16 +341,16 @@ static bool standby_has_service(const struct team *team)
  * a fail-over cannot lose the first build. */
 static void take_next_action(struct team *team)
 {
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     team->next_action_us = now(team) + dice_between(&team->world->dice, 500000, 1500000);
-    if (store_model_record(&team->world->store, RECORD_KIND_POLICY, qvt_slice_text(team->service)) == NULL) {
+    if (store_model_find_record(&team->world->store, RECORD_KIND_POLICY, qvt_slice_text(team->service)) == NULL) {
         send_request(team, args_with_steps(team, CALL_SET_POLICY));
     } else if (team->deploys_us == INT64_MAX) {
         team->deploys_us = team_is_done(team) && standby_has_service(team) ? now(team) : INT64_MAX;
     } else if (team->deploys_us <= now(team) && !team->world->faults_are_over) {
         deploy_random_build(team);
     } else if (service != NULL) {
-        follow_release(team, service);
+        react_to_release_state(team, service);
     }
 }
 
@@ -358,16 +358,16 @@ static void take_next_action(struct team *team)
 
 /* Makes a build unreachable when its rollout reaches the step in unreachable_steps. If such a build still becomes
  * current, the team repairs the network. */
-static void update_reach(struct team *team, const rollout_message *rollout)
+static void update_unreachable_builds(struct team *team, const rollout_message *rollout)
 {
-    const service_message *service = team_service(team);
+    const service_message *service = team_find_service(team);
     if (service != NULL) {
-        team->unreachable_steps[team_current(service)] = TEAM_NEVER;
-        team->is_unreachable[team_current(service)] = false;
+        team->unreachable_steps[team_current_build(service)] = TEAM_NEVER;
+        team->is_unreachable[team_current_build(service)] = false;
     }
 
     for (unsigned build = 0; build < team->builds; build++) {
-        const bool is_target = rollout != NULL && target_of(rollout) == build;
+        const bool is_target = rollout != NULL && target_build_of(rollout) == build;
         const uint32_t step = is_target ? rollout->step : 0;
         if (step >= team->unreachable_steps[build] && !team->is_unreachable[build]) {
             world_trace(team->world, "build %c of %s is unreachable", 'a' + build, team->service);
@@ -379,20 +379,20 @@ static void update_reach(struct team *team, const rollout_message *rollout)
 /* Trackers may wait for an operator if the target is unreachable, or if it fails just as the current build does. */
 static bool may_need_operator(const struct team *team, const rollout_message *rollout)
 {
-    const unsigned target = target_of(rollout), current = build_number_of(rollout->from_build->build_id);
+    const unsigned target = target_build_of(rollout), current = build_number_of(rollout->from_build->build_id);
     return team->is_unreachable[target] || (team->shows_flaw[target] && team->shows_flaw[current]);
 }
 
 static void run_turn(struct event *event)
 {
     struct team *team = LIST_ENTRY(event, struct team, turn);
-    const rollout_message *rollout = team_rollout(team);
+    const rollout_message *rollout = team_find_open_rollout(team);
     if (rollout != NULL) {
-        team->shows_flaw[target_of(rollout)] |= rollout->step >= team->flawed_steps[target_of(rollout)];
+        team->shows_flaw[target_build_of(rollout)] |= rollout->step >= team->flawed_steps[target_build_of(rollout)];
     }
 
     if (team->world->has_retrying_callers) {
-        update_reach(team, rollout);
+        update_unreachable_builds(team, rollout);
         retrying_callers_turn(&team->world->retrying_callers, team);
         reach_judge_turn(&team->world->reach, team);
     } else {
@@ -404,7 +404,7 @@ static void run_turn(struct event *event)
     }
 
     if (team->world->has_services) {
-        find_actor(team);
+        send_random_find(team);
     }
     deployment_turn(&team->deployment);
     if (team->call == NULL && team->next_action_us <= now(team)) {
@@ -414,7 +414,7 @@ static void run_turn(struct event *event)
     if (team->world->has_services) {
         service_judge_turn(&team->world->services, team);
     }
-    timeline_set(&team->world->timeline, event, now(team) + TURN_US);
+    timeline_schedule(&team->world->timeline, event, now(team) + TURN_US);
 }
 
 /* Adapts the team to a story of --callers. maxUnavailable is 0, as the manual advises. Few pods and short steps let
@@ -468,10 +468,10 @@ void team_init(struct team *team, struct world *world, unsigned index)
     }
 
     world_trace(world, "these are the pods of %s%s", team->service, team->keeps_current ? ", with keepCurrent" : "");
-    timeline_set(&world->timeline, &team->turn, world->timeline.now_us);
+    timeline_schedule(&world->timeline, &team->turn, world->timeline.now_us);
 }
 
 void team_end(struct team *team)
 {
-    timeline_remove(&team->world->timeline, &team->turn);
+    timeline_cancel(&team->world->timeline, &team->turn);
 }

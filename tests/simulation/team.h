@@ -24,21 +24,21 @@ struct team {
     struct world *world;
     const char *service;
     struct deployment deployment;
-    unsigned builds;                    /* How many builds the team has made. */
-    uint32_t flawed_steps[TEAM_BUILDS]; /* From this step of its rollout on, the build fails half of its calls. */
-    bool shows_flaw[TEAM_BUILDS];
+    unsigned builds;                         /* How many builds the team has made. */
+    uint32_t flawed_steps[TEAM_BUILDS];      /* From this step of its rollout on, the build fails half of its calls. */
+    bool shows_flaw[TEAM_BUILDS];            /* The build has reached that step. */
     uint32_t unreachable_steps[TEAM_BUILDS]; /* From this step on, no call arrives at the build. */
     bool is_unreachable[TEAM_BUILDS];
     bool asked_to_reject[TEAM_BUILDS];
     bool asked_to_skip[TEAM_BUILDS];
-    uint32_t step_ms;
-    bool rolls_back; /* The tracker rolls a bad build back instead of freezing its rollout. */
-    bool keeps_current;
-    bool has_started_by_hand;
-    struct call *call;      /* The request in flight, or NULL. */
-    int64_t next_action_us; /* The team does nothing before this time. */
-    int64_t deploys_us;     /* When the team deploys next. It is INT64_MAX until the store's standby has the service. */
-    int64_t waits_us;       /* Since when the deployed build has been waiting for a rollout to start. */
+    uint32_t step_ms;         /* The duration of each step of a rollout. */
+    bool rolls_back;          /* The tracker rolls a bad build back instead of freezing its rollout. */
+    bool keeps_current;       /* The team sets keep_current in its rollout policy. */
+    bool has_started_by_hand; /* The team had to start a rollout itself. */
+    struct call *call;        /* The request in flight, or NULL. */
+    int64_t next_action_us;   /* The team does nothing before this time. */
+    int64_t deploys_us; /* When the team deploys next. It is INT64_MAX until the store's standby has the service. */
+    int64_t waits_us;   /* Since when the deployed build has been waiting for a rollout to start. */
 
     /* Since when the rollout may have needed an operator. Otherwise it is the time of the last turn. */
     int64_t stuck_since_us;
@@ -53,7 +53,7 @@ struct team {
 void team_init(struct team *team, struct world *world, unsigned index);
 
 /* Returns the team that has this service. */
-const struct team *team_of(const struct world *world, qvt_slice service);
+const struct team *team_of_service(const struct world *world, qvt_slice service);
 
 /* Sets the image of the team's deployment to this build. */
 void team_deploy(struct team *team, unsigned build);
@@ -70,20 +70,20 @@ bool team_is_done(const struct team *team);
 
 /* These functions return the team's service and its open rollout, or NULL if the store has none. The result is valid
  * until the store changes. */
-const service_message *team_service(const struct team *team);
-const rollout_message *team_rollout(const struct team *team);
+const service_message *team_find_service(const struct team *team);
+const rollout_message *team_find_open_rollout(const struct team *team);
 
 /* Returns the build number of a living silo of this team. Returns TEAM_BUILDS for any other record. */
-unsigned team_build_of(const struct team *team, const struct image *image);
+unsigned team_build_of_silo(const struct team *team, const struct image *image);
 
 /* Returns the number of the current build. */
-unsigned team_current(const service_message *service);
+unsigned team_current_build(const service_message *service);
 
 /* Returns the build's entry in the service's record. Returns NULL if there is none, or if `service` is NULL. */
 const build_message *team_find_build(const service_message *service, unsigned build);
 
 /* Returns whether the build is proven, untried or rejected. Returns STANDING_UNSPECIFIED if the service lacks the
  * build. */
-enum proto_standing team_standing(const service_message *service, unsigned build);
+enum proto_standing team_build_standing(const service_message *service, unsigned build);
 
 #endif

@@ -24,7 +24,7 @@ static int64_t now(const struct teardown *teardown)
 }
 
 /* Ends this run of the command, and schedules the next one. Drains that the run has begun continue. */
-static void end_run(struct teardown *teardown)
+static void end_run_and_schedule_next(struct teardown *teardown)
 {
     struct dice *dice = &world_of(teardown)->dice;
     call_cancel(teardown->poll);
@@ -36,7 +36,7 @@ static void end_run(struct teardown *teardown)
 /* ---- drains ---- */
 
 /* If the request got no answer, or the build is needed only briefly, the next poll repeats the request. */
-static void on_drain(void *data, const struct call_args *args, const struct reply *reply)
+static void on_drain_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct teardown *teardown = data;
     world_trace(world_of(teardown), "release drains %s: %s %s", args->key, qvt_status_text(reply->status),
@@ -47,7 +47,7 @@ static void on_drain(void *data, const struct call_args *args, const struct repl
 
     teardown->refused++;
     if (reply->status != QVT_UNAVAILABLE) {
-        end_run(teardown);
+        end_run_and_schedule_next(teardown);
     }
 }
 
@@ -56,14 +56,15 @@ static bool drain_silo(struct teardown *teardown, const struct mirror_silo *silo
 {
     struct world *world = world_of(teardown);
     if (silo->scheduling == SCHEDULING_DRAINING) {
-        return drain_view(store_model_record(&world->store, RECORD_KIND_DRAIN, silo->id)).phase == DRAIN_PHASE_EMPTY;
+        return drain_view(store_model_find_record(&world->store, RECORD_KIND_DRAIN, silo->id)).phase ==
+               DRAIN_PHASE_EMPTY;
     }
 
     struct call_args args = {.kind = CALL_DRAIN, .is_by_release = true, .step_ms = DRAIN_MS};
     (void)snprintf(args.key, sizeof args.key, "%.*s", (int)silo->id.len, (const char *)silo->id.data);
-    world_request_id(world, args.request_id);
-    need_judge_asked(&world->needs, &args);
-    call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_drain, teardown);
+    world_make_request_id(world, args.request_id);
+    need_judge_note_drain_request(&world->needs, &args);
+    call_new(world, world_pick_tracker(world), &args, CALL_TIMEOUT_US, on_drain_reply, teardown);
     return false;
 }
 
@@ -73,7 +74,7 @@ static bool drain_build(struct teardown *teardown, unsigned build)
     const struct store_node *node = &world_of(teardown)->store.primary;
     bool is_empty = true;
     for (size_t i = 0; i < node->record_count; i++) {
-        if (team_build_of(teardown->team, node->records[i]) == build) {
+        if (team_build_of_silo(teardown->team, node->records[i]) == build) {
             is_empty &= drain_silo(teardown, image_silo(node->records[i]));
         }
     }
@@ -84,7 +85,8 @@ static bool drain_build(struct teardown *teardown, unsigned build)
 
 /* Returns whether the tracker lists the build as needed. If the need will end soon, sets *goes_on, so that the run
  * keeps polling. */
-static bool is_needed(struct teardown *teardown, const service_listing *seen, const build_message *build, bool *goes_on)
+static bool leave_if_needed(struct teardown *teardown, const service_listing *seen, const build_message *build,
+                            bool *goes_on)
 {
     for (size_t i = 0; !teardown->is_older_qvtctl && i < seen->n_needs; i++) {
         if (seen->needs[i]->key == build->key) {
@@ -103,7 +105,7 @@ static bool is_obsolete(const struct team *team, const service_message *service,
     const unsigned number = build_number_of(build->build_id);
     const bool is_target = service->rollout != 0 && service->target == build->key;
     return build != service->builds[0] && !is_target && build->slots == 0 && service->builds[0]->silos > 0 &&
-           number != team->deployment.minor && deployment_running(&team->deployment, number) > 0;
+           number != team->deployment.minor && deployment_count_running(&team->deployment, number) > 0;
 }
 
 /* Drains the obsolete builds that no caller needs, and stops those that are empty. Returns whether to keep polling. */
@@ -115,7 +117,7 @@ static bool stop_obsolete_builds(struct teardown *teardown, const service_listin
     for (size_t i = 0; i < service->n_builds; i++) {
         const unsigned build = build_number_of(service->builds[i]->build_id);
         if (!is_obsolete(team, service, service->builds[i]) ||
-            is_needed(teardown, seen, service->builds[i], &goes_on)) {
+            leave_if_needed(teardown, seen, service->builds[i], &goes_on)) {
             continue;
         }
 
@@ -126,7 +128,7 @@ static bool stop_obsolete_builds(struct teardown *teardown, const service_listin
 
         world_trace(team->world, "release stops build %c of %s", 'a' + build, team->service);
         if (!teardown->is_older_qvtctl) {
-            need_judge_build_ended(&team->world->needs, team, build, polled_us);
+            need_judge_check_build_removal(&team->world->needs, team, build, polled_us);
         }
         deployment_stop_image(&team->deployment, build);
     }
@@ -134,26 +136,26 @@ static bool stop_obsolete_builds(struct teardown *teardown, const service_listin
 }
 
 /* Deploys the current build again if the deployed one is rejected and not needed. Returns whether to keep polling. */
-static bool undo_rejected(struct teardown *teardown, const service_listing *seen, int64_t polled_us)
+static bool undo_rejected_deployment(struct teardown *teardown, const service_listing *seen, int64_t polled_us)
 {
     const service_message *service = seen->services[0];
     struct team *team = teardown->team;
     const build_message *deployed = team_find_build(service, team->deployment.minor);
     bool goes_on = false;
-    if (team_standing(service, team->deployment.minor) != STANDING_REJECTED || deployed == service->builds[0]) {
+    if (team_build_standing(service, team->deployment.minor) != STANDING_REJECTED || deployed == service->builds[0]) {
         return service->rollout != 0;
     }
-    if (is_needed(teardown, seen, deployed, &goes_on)) {
+    if (leave_if_needed(teardown, seen, deployed, &goes_on)) {
         return goes_on;
     }
 
     world_trace(team->world, "release undoes the deployment of %s", team->service);
-    need_judge_build_ended(&team->world->needs, team, team->deployment.minor, polled_us);
-    team_deploy(team, team_current(service));
+    need_judge_check_build_removal(&team->world->needs, team, team->deployment.minor, polled_us);
+    team_deploy(team, team_current_build(service));
     return false;
 }
 
-static void on_poll(void *data, const struct call_args *args, const struct reply *reply)
+static void on_service_list_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct teardown *teardown = data;
     (void)args;
@@ -170,12 +172,12 @@ static void on_poll(void *data, const struct call_args *args, const struct reply
     if (seen->n_services > 0 && teardown->team->deployment.keeps_other_images) {
         goes_on = stop_obsolete_builds(teardown, seen, reply->sent_us);
     } else if (seen->n_services > 0) {
-        goes_on = undo_rejected(teardown, seen, reply->sent_us);
+        goes_on = undo_rejected_deployment(teardown, seen, reply->sent_us);
     }
     quark__version__v1__list_services_response__free_unpacked(seen, NULL);
 
     if (!goes_on || dice_per_mille(&world_of(teardown)->dice, INTERRUPTED_MILLE)) {
-        end_run(teardown);
+        end_run_and_schedule_next(teardown);
     }
 }
 
@@ -188,11 +190,12 @@ void teardown_turn(struct teardown *teardown)
 
     struct call_args args = {.kind = CALL_LIST_SERVICES, .linearizable = true};
     (void)snprintf(args.key, sizeof args.key, "%s", teardown->team->service);
-    teardown->poll = call_new(world, world_any_tracker(world), &args, CALL_TIMEOUT_US, on_poll, teardown);
+    teardown->poll =
+        call_new(world, world_pick_tracker(world), &args, CALL_TIMEOUT_US, on_service_list_reply, teardown);
 }
 
 void teardown_init(struct teardown *teardown, struct team *team)
 {
     *teardown = (struct teardown){.team = team};
-    end_run(teardown);
+    end_run_and_schedule_next(teardown);
 }

@@ -40,7 +40,7 @@ static void sift_down(struct timeline *timeline, size_t index)
     place_event(timeline, index, event);
 }
 
-void timeline_remove(struct timeline *timeline, struct event *event)
+void timeline_cancel(struct timeline *timeline, struct event *event)
 {
     size_t index = event->index;
     if (index == EVENT_NONE) {
@@ -56,9 +56,9 @@ void timeline_remove(struct timeline *timeline, struct event *event)
     }
 }
 
-void timeline_set(struct timeline *timeline, struct event *event, int64_t at_us)
+void timeline_schedule(struct timeline *timeline, struct event *event, int64_t at_us)
 {
-    timeline_remove(timeline, event);
+    timeline_cancel(timeline, event);
     if (timeline->count == timeline->capacity) {
         timeline->capacity = timeline->capacity == 0 ? 64 : timeline->capacity * 2;
         timeline->heap = realloc(timeline->heap, timeline->capacity * sizeof(struct event *));
@@ -71,7 +71,7 @@ void timeline_set(struct timeline *timeline, struct event *event, int64_t at_us)
     sift_up(timeline, timeline->count++);
 }
 
-bool timeline_step(struct timeline *timeline, int64_t until_us)
+bool timeline_run_next_event(struct timeline *timeline, int64_t until_us)
 {
     if (timeline->count == 0 || timeline->heap[0]->at_us > until_us) {
         timeline->now_us = until_us;
@@ -79,7 +79,7 @@ bool timeline_step(struct timeline *timeline, int64_t until_us)
     }
 
     struct event *event = timeline->heap[0];
-    timeline_remove(timeline, event);
+    timeline_cancel(timeline, event);
     timeline->now_us = event->at_us;
     event->run(event);
     return true;
@@ -89,7 +89,7 @@ void timeline_deinit(struct timeline *timeline)
 {
     while (timeline->count > 0) {
         struct event *event = timeline->heap[0];
-        timeline_remove(timeline, event);
+        timeline_cancel(timeline, event);
         if (event->drop != NULL) {
             event->drop(event);
         }

@@ -12,7 +12,7 @@
 struct event {
     int64_t at_us;
     uint64_t order;
-    size_t index;
+    size_t index; /* The event's place in the heap, or EVENT_NONE. */
     void (*run)(struct event *event);
     void (*drop)(struct event *event); /* Frees the event if the story ends before it runs. May be NULL. */
 };
@@ -29,14 +29,14 @@ struct timeline {
 };
 
 /* Schedules the event, or reschedules it. If at_us is in the past, the event gets the current time. */
-void timeline_set(struct timeline *timeline, struct event *event, int64_t at_us);
+void timeline_schedule(struct timeline *timeline, struct event *event, int64_t at_us);
 
 /* Cancels the event. Does nothing if the event is not scheduled. */
-void timeline_remove(struct timeline *timeline, struct event *event);
+void timeline_cancel(struct timeline *timeline, struct event *event);
 
 /* Advances the clock to the earliest event, runs that event and returns true. If no event is due by until_us, advances
  * the clock to until_us and returns false. */
-bool timeline_step(struct timeline *timeline, int64_t until_us);
+bool timeline_run_next_event(struct timeline *timeline, int64_t until_us);
 
 /* Calls `drop` for each remaining event, and frees the heap. */
 void timeline_deinit(struct timeline *timeline);

@@ -16,15 +16,15 @@ static void on_wake(void *data)
 {
     struct tracker *tracker = data;
     if (tracker->up) {
-        timeline_set(&tracker->world->timeline, &tracker->turn,
-                     now(tracker) + dice_between(&tracker->world->dice, 0, 300));
+        timeline_schedule(&tracker->world->timeline, &tracker->turn,
+                          now(tracker) + dice_between(&tracker->world->dice, 0, 300));
     }
 }
 
-static bool postpone_if_stopped(struct tracker *tracker, struct event *event)
+static bool postpone_if_suspended(struct tracker *tracker, struct event *event)
 {
     if (tracker->link.stopped_until_us > now(tracker)) {
-        timeline_set(&tracker->world->timeline, event, tracker->link.stopped_until_us);
+        timeline_schedule(&tracker->world->timeline, event, tracker->link.stopped_until_us);
         return true;
     }
     return false;
@@ -34,11 +34,11 @@ static void schedule_deadline(struct tracker *tracker)
 {
     int64_t deadline_us = api_deadline_us(tracker->api);
     if (deadline_us == INT64_MAX) {
-        timeline_remove(&tracker->world->timeline, &tracker->deadline);
+        timeline_cancel(&tracker->world->timeline, &tracker->deadline);
     } else {
         int64_t at_us = deadline_us - tracker->link.monotonic_offset_us;
-        timeline_set(&tracker->world->timeline, &tracker->deadline,
-                     at_us <= now(tracker) ? now(tracker) + 1000 : at_us);
+        timeline_schedule(&tracker->world->timeline, &tracker->deadline,
+                          at_us <= now(tracker) ? now(tracker) + 1000 : at_us);
     }
 }
 
@@ -52,20 +52,20 @@ static void run_event_loop(struct tracker *tracker)
 static void run_turn(struct event *event)
 {
     struct tracker *tracker = LIST_ENTRY(event, struct tracker, turn);
-    if (!postpone_if_stopped(tracker, event)) {
+    if (!postpone_if_suspended(tracker, event)) {
         run_event_loop(tracker);
     }
 }
 
-static void run_deadline(struct event *event)
+static void on_deadline(struct event *event)
 {
     struct tracker *tracker = LIST_ENTRY(event, struct tracker, deadline);
-    if (!postpone_if_stopped(tracker, event)) {
+    if (!postpone_if_suspended(tracker, event)) {
         run_event_loop(tracker);
     }
 }
 
-static void run_restart(struct event *event)
+static void on_restart_timer(struct event *event)
 {
     struct tracker *tracker = LIST_ENTRY(event, struct tracker, restart);
     tracker_start(tracker);
@@ -78,12 +78,12 @@ static void on_closed(void *data)
 }
 
 /* If the real tracker cannot load the store, it exits and its supervisor restarts it. The restart event models that. */
-static void on_ready(void *data, const qvt_error *error)
+static void on_store_loaded(void *data, const qvt_error *error)
 {
     struct tracker *tracker = data;
     if (error->status != QVT_OK) {
         world_trace(tracker->world, "%s cannot load: %s", tracker->name, error->message);
-        timeline_set(&tracker->world->timeline, &tracker->restart, now(tracker) + 100000);
+        timeline_schedule(&tracker->world->timeline, &tracker->restart, now(tracker) + 100000);
     }
 }
 
@@ -114,7 +114,7 @@ void tracker_start(struct tracker *tracker)
         .watch_stall_ms = 60000,
         .find_cache_bytes = 1 << 16,
         .has_caller_gone = call_has_caller_gone,
-        .observer = {on_wake, on_ready, tracker},
+        .observer = {on_wake, on_store_loaded, tracker},
     };
 
     world_trace(world, "%s starts", tracker->name);
@@ -128,11 +128,11 @@ static void end_process(struct tracker *tracker)
     struct timeline *timeline = &tracker->world->timeline;
     tracker->up = false;
     tracker->closed = false;
-    timeline_remove(timeline, &tracker->turn);
-    timeline_remove(timeline, &tracker->deadline);
-    timeline_remove(timeline, &tracker->restart);
+    timeline_cancel(timeline, &tracker->turn);
+    timeline_cancel(timeline, &tracker->deadline);
+    timeline_cancel(timeline, &tracker->restart);
 
-    world_tracker_gone(tracker->world, tracker);
+    world_note_tracker_gone(tracker->world, tracker);
     store_link_kill(&tracker->link);
     api_close(tracker->api, on_closed, tracker);
     store_link_fail_all(&tracker->link);
@@ -145,11 +145,11 @@ void tracker_kill(struct tracker *tracker, int64_t down_us)
     if (tracker->up) {
         world_trace(tracker->world, "%s is killed", tracker->name);
         end_process(tracker);
-        timeline_set(&tracker->world->timeline, &tracker->restart, now(tracker) + down_us);
+        timeline_schedule(&tracker->world->timeline, &tracker->restart, now(tracker) + down_us);
     }
 }
 
-void tracker_stop(struct tracker *tracker, int64_t until_us)
+void tracker_suspend_until(struct tracker *tracker, int64_t until_us)
 {
     if (tracker->up && until_us > tracker->link.stopped_until_us) {
         world_trace(tracker->world, "%s is stopped for %lld ms", tracker->name,
@@ -172,7 +172,7 @@ void tracker_check_mirror(struct tracker *tracker)
     struct replica *replica = tracker->api->clusters[0]->replica;
     const struct position *head = mirror_head(replica_mirror(replica));
     if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {
-        log_judge_mirror(&tracker->world->log_judge, tracker, &tracker->head, head);
+        log_judge_check_mirror(&tracker->world->log_judge, tracker, &tracker->head, head);
         if (strcmp(head->store_id, tracker->head.store_id) != 0) {
             world_trace(tracker->world, "%s has loaded %.4s at revision %llu", tracker->name, head->store_id,
                         (unsigned long long)head->revision);
@@ -187,8 +187,8 @@ void tracker_init(struct tracker *tracker, struct world *world, unsigned index)
     list_init(&tracker->link.logs);
     snprintf(tracker->name, sizeof tracker->name, "r%u", index);
     tracker->turn = (struct event){.index = EVENT_NONE, .run = run_turn};
-    tracker->deadline = (struct event){.index = EVENT_NONE, .run = run_deadline};
-    tracker->restart = (struct event){.index = EVENT_NONE, .run = run_restart};
+    tracker->deadline = (struct event){.index = EVENT_NONE, .run = on_deadline};
+    tracker->restart = (struct event){.index = EVENT_NONE, .run = on_restart_timer};
 }
 
 void tracker_deinit(struct tracker *tracker)

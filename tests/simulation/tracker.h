@@ -14,8 +14,8 @@ struct tracker {
     char name[8];
     uint64_t process; /* The number of the current process. It grows with each start. */
     int64_t started_us;
-    bool up;
-    bool closed;
+    bool up;     /* A process exists. It may be suspended. */
+    bool closed; /* api_close has finished. */
     struct store_link link;
     struct api *api;
     struct position head; /* The last known position of the mirror, which is the tracker's copy of the store. */
@@ -36,7 +36,7 @@ void tracker_start(struct tracker *tracker);
 void tracker_kill(struct tracker *tracker, int64_t down_us);
 
 /* Suspends the process until until_us, as SIGSTOP does. Does nothing if the tracker is down. */
-void tracker_stop(struct tracker *tracker, int64_t until_us);
+void tracker_suspend_until(struct tracker *tracker, int64_t until_us);
 
 /* Returns whether the process runs and is not suspended. */
 bool tracker_is_responsive(const struct tracker *tracker);

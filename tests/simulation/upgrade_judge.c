@@ -15,7 +15,7 @@
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 
-#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+#define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
 
 /* Trackers share their callers' queries every 2 s. This limit also allows for partitions and suspended trackers. */
 #define SHARED_WITHIN_US INT64_C(30000000)
@@ -44,7 +44,7 @@ void upgrade_judge_init(struct upgrade_judge *judge, struct world *world)
     judge->world = world;
 }
 
-void upgrade_judge_asked(struct upgrade_judge *judge, const struct call_args *args)
+void upgrade_judge_note_request(struct upgrade_judge *judge, const struct call_args *args)
 {
     uint64_t number = world_request_number(qvt_slice_text(args->request_id));
     QVT_ASSERT(number < UPGRADE_JUDGE_REQUESTS);
@@ -76,7 +76,7 @@ static void forget_records(struct upgrade_judge *judge)
 }
 
 /* Forgets the remembered records if the store has lost data or changed its id since the last call. */
-static void follow_epoch(struct upgrade_judge *judge)
+static void forget_outdated_records(struct upgrade_judge *judge)
 {
     if (judge->epoch != judge->world->log_judge.epoch) {
         judge->epoch = judge->world->log_judge.epoch;
@@ -94,7 +94,7 @@ static Quark__Version__V1__Rollout *read_rollout(const struct image *image)
     return rollout;
 }
 
-static uint64_t last_number(const struct store_node *node)
+static uint64_t last_rollout_number(const struct store_node *node)
 {
     uint64_t last = 0;
     for (size_t i = 0; i < node->record_count; i++) {
@@ -106,9 +106,9 @@ static uint64_t last_number(const struct store_node *node)
 }
 
 /* Rule: the numbers of rollouts only grow. */
-static void check_number(struct upgrade_judge *judge, uint64_t number)
+static void check_rollout_number(struct upgrade_judge *judge, uint64_t number)
 {
-    uint64_t last = last_number(&judge->world->store.primary);
+    uint64_t last = last_rollout_number(&judge->world->store.primary);
     if (number <= last) {
         BROKEN(judge, "a rollout gets the number %" PRIu64 " after %" PRIu64, number, last);
     }
@@ -135,8 +135,9 @@ static uint32_t reached_share(const Quark__Version__V1__Rollout *rollout)
 
 /* Rules: a rollout takes each step once, in order. The share that its steps have reached only grows. A closed rollout
  * changes only through a rollback, a rejection, or a silo that becomes ready. */
-static void check_step(struct upgrade_judge *judge, const struct change *change,
-                       const Quark__Version__V1__Rollout *before, const Quark__Version__V1__Rollout *after)
+static void check_rollout_transition(struct upgrade_judge *judge, const struct change *change,
+                                     const Quark__Version__V1__Rollout *before,
+                                     const Quark__Version__V1__Rollout *after)
 {
     bool completes = change->event == CHANGE_EVENT_ROLLOUT_COMPLETED;
     bool steps = change->event == CHANGE_EVENT_ROLLOUT_STEPPED || completes;
@@ -157,7 +158,7 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
     }
 
     if (after->rolled_back_as != before->rolled_back_as) {
-        check_number(judge, after->rolled_back_as);
+        check_rollout_number(judge, after->rolled_back_as);
     }
 
     if (steps && change->request_id.len == 0) {
@@ -167,18 +168,18 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
 
 static void check_rollout(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
-    struct image *old = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
+    struct image *old = store_model_find_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
     Quark__Version__V1__Rollout *after = read_rollout(image);
     int64_t *began_us = &judge->step_began_us[after->number % UPGRADE_JUDGE_ROLLOUTS];
     world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %d", after->number, after->target_version,
                 after->step, (int)after->state);
 
     if (old == NULL) {
-        check_number(judge, after->number);
+        check_rollout_number(judge, after->number);
         *began_us = now(judge);
     } else {
         Quark__Version__V1__Rollout *before = read_rollout(old);
-        check_step(judge, change, before, after);
+        check_rollout_transition(judge, change, before, after);
         /* The judge can ignore pauses, because it checks only that a step is not too short. */
         *began_us = before->step != after->step ? now(judge) : *began_us;
         quark__version__v1__rollout__free_unpacked(before, NULL);
@@ -188,7 +189,8 @@ static void check_rollout(struct upgrade_judge *judge, const struct change *chan
     quark__version__v1__rollout__free_unpacked(after, NULL);
 }
 
-uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *actor_type, const char *version)
+uint32_t upgrade_judge_count_eligible_silos(const struct upgrade_judge *judge, const char *actor_type,
+                                            const char *version)
 {
     const struct store_node *node = &judge->world->store.primary;
     uint32_t count = 0;
@@ -207,12 +209,12 @@ uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *a
 }
 
 /* Returns the rollout as it will be after the change, or NULL if it does not exist. */
-static const rollout_message *rollout_after(const struct upgrade_judge *judge, const struct change *change,
-                                            uint64_t number)
+static const rollout_message *find_rollout_after_change(const struct upgrade_judge *judge, const struct change *change,
+                                                        uint64_t number)
 {
     char room[ROLLOUT_KEY_MAX];
     qvt_slice key = rollout_key(room, number);
-    const struct image *image = store_model_record(&judge->world->store, RECORD_KIND_ROLLOUT, key);
+    const struct image *image = store_model_find_record(&judge->world->store, RECORD_KIND_ROLLOUT, key);
 
     for (size_t i = 0; i < change->put_count; i++) {
         bool is_it =
@@ -227,8 +229,8 @@ static const rollout_message *rollout_after(const struct upgrade_judge *judge, c
 static void check_share_decrease(struct upgrade_judge *judge, const struct change *change,
                                  const Quark__Version__V1__ActorTypeState *state)
 {
-    const rollout_message *rollout = rollout_after(judge, change, state->rollout);
-    const uint32_t silos = upgrade_judge_eligible(judge, state->actor_type, state->target_version);
+    const rollout_message *rollout = find_rollout_after_change(judge, change, state->rollout);
+    const uint32_t silos = upgrade_judge_count_eligible_silos(judge, state->actor_type, state->target_version);
     if (rollout != NULL && state->basis_points < rollout_basis_points(rollout) &&
         state->basis_points * state->size < WORLD_MAX_LOAD * ROLLOUT_BASIS_POINTS_ALL * silos) {
         BROKEN(judge, "the share of rollout %" PRIu64 " falls to %u, although it has %u silos of %u", state->rollout,
@@ -238,7 +240,8 @@ static void check_share_decrease(struct upgrade_judge *judge, const struct chang
 
 /* Remembers a new state of an actor type, and checks its share if that has decreased. The check is skipped if the same
  * append changes a silo, because the tracker computed the share without that change. */
-static void note_state(struct upgrade_judge *judge, const struct change *change, const struct image *image)
+static void note_and_check_type_state(struct upgrade_judge *judge, const struct change *change,
+                                      const struct image *image)
 {
     size_t type = type_index(image_key(image));
     const Quark__Version__V1__ActorTypeState *state = image_message(image);
@@ -255,12 +258,12 @@ static void note_state(struct upgrade_judge *judge, const struct change *change,
 
     world_trace(judge->world, "  %s: current %s, target %s with %u, size %u", state->actor_type, state->current_version,
                 state->target_version, state->basis_points, state->size);
-    if (falls && !change_restores(change) && judge->silo_put_us < now(judge)) {
+    if (falls && !change_restores_records(change) && judge->silo_put_us < now(judge)) {
         check_share_decrease(judge, change, state);
     }
 }
 
-static const struct upgrade_state *state_at(const struct upgrade_judge *judge, size_t type, uint64_t revision)
+static const struct upgrade_state *find_type_state_at(const struct upgrade_judge *judge, size_t type, uint64_t revision)
 {
     const struct upgrade_state *found = NULL;
     for (size_t i = 0; i < judge->state_count[type] && judge->states[type][i].revision <= revision; i++) {
@@ -270,11 +273,12 @@ static const struct upgrade_state *state_at(const struct upgrade_judge *judge, s
 }
 
 /* Rule: while the share of a rollout grows, no actor goes back from the target version. */
-static void check_actor(struct upgrade_judge *judge, const struct call_args *args, const struct reply *reply,
-                        const Quark__Version__V1__FindCompatibleSilosResponse *answer)
+static void check_actor_stays_on_target(struct upgrade_judge *judge, const struct call_args *args,
+                                        const struct reply *reply,
+                                        const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
     size_t type = type_index(qvt_slice_text(args->key));
-    const struct upgrade_state *state = state_at(judge, type, reply->position.revision);
+    const struct upgrade_state *state = find_type_state_at(judge, type, reply->position.revision);
     struct upgrade_actor *actor = &judge->actors[type][(size_t)(args->actor_id[0] - '0') % CALLER_ACTORS];
     if (state == NULL || state->rollout == 0 || answer->n_silos == 0 || answer->other_version) {
         return;
@@ -300,7 +304,7 @@ static void check_actor(struct upgrade_judge *judge, const struct call_args *arg
 
 /* ---- queries ---- */
 
-void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker)
+void upgrade_judge_note_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker)
 {
     for (size_t i = 0; i < UPGRADE_JUDGE_TYPES * (WORLD_MINORS + 1); i++) {
         struct upgrade_query *query = &judge->queries[i / (WORLD_MINORS + 1)][i % (WORLD_MINORS + 1)];
@@ -310,13 +314,14 @@ void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracke
     }
 }
 
-void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker, uint64_t process,
-                         const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer)
+void upgrade_judge_check_find(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker,
+                              uint64_t process, const struct reply *reply,
+                              const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
     size_t type = type_index(qvt_slice_text(args->key));
     struct upgrade_query *query = &judge->queries[type][args->has_version ? args->minor : WORLD_MINORS];
     const struct tracker *answering = &judge->world->trackers[tracker];
-    follow_epoch(judge);
+    forget_outdated_records(judge);
 
     /* Trackers do not record queries while the cluster does not exist, which revision 0 indicates. */
     if (answering->up && answering->process == process && reply->position.revision > 0) {
@@ -326,7 +331,7 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *ar
     }
 
     if (strcmp(reply->position.store_id, judge->world->store.primary.head.store_id) == 0) {
-        check_actor(judge, args, reply, answer);
+        check_actor_stays_on_target(judge, args, reply, answer);
     }
 }
 
@@ -349,7 +354,7 @@ static bool serves_query(const struct mirror_silo *silo, size_t type, size_t min
 
 /* Returns whether every tracker had answered this query by by_us, and must still remember it. Trackers forget all
  * queries some seconds after the cluster's records are gone. */
-static bool is_known(const struct upgrade_judge *judge, const struct upgrade_query *query, int64_t by_us)
+static bool do_all_trackers_know(const struct upgrade_judge *judge, const struct upgrade_query *query, int64_t by_us)
 {
     int64_t kept_us = judge->forgot_us == 0 ? 0 : judge->forgot_us + CLOSED_US;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
@@ -396,7 +401,7 @@ static void check_careful_drain(struct upgrade_judge *judge, const struct change
         change->request_id.len == 0 ? now(judge) : judge->careful_us[world_request_number(change->request_id)];
     for (size_t type = 0; sent_us != 0 && !drain->forced && type < UPGRADE_JUDGE_TYPES; type++) {
         for (size_t minor = 0; minor <= WORLD_MINORS; minor++) {
-            if (is_known(judge, &judge->queries[type][minor], sent_us)) {
+            if (do_all_trackers_know(judge, &judge->queries[type][minor], sent_us)) {
                 check_query_keeps_silo(judge, drain->silo_id, type, minor);
             }
         }
@@ -406,8 +411,8 @@ static void check_careful_drain(struct upgrade_judge *judge, const struct change
 /* Rule: a drain enters each phase once, in order. There are three exceptions. A restored drain begins again when its
  * silo registers. A drain that has timed out may still become EMPTY. An operator may take over a release's drain in any
  * phase. */
-static void check_phase(struct upgrade_judge *judge, const struct mirror_drain *before,
-                        const struct mirror_drain *after)
+static void check_drain_phase_order(struct upgrade_judge *judge, const struct mirror_drain *before,
+                                    const struct mirror_drain *after)
 {
     if (before->incarnation == after->incarnation && before->phase == DRAIN_PHASE_TIMED_OUT &&
         after->phase == DRAIN_PHASE_EMPTY) {
@@ -431,12 +436,12 @@ static void check_phase(struct upgrade_judge *judge, const struct mirror_drain *
 static void check_drain(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
     const struct mirror_drain before =
-        drain_view(store_model_record(&judge->world->store, RECORD_KIND_DRAIN, image_key(image)));
+        drain_view(store_model_find_record(&judge->world->store, RECORD_KIND_DRAIN, image_key(image)));
     const struct mirror_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
     if (before.awaited_until_us == 0) {
-        check_phase(judge, &before, &after);
+        check_drain_phase_order(judge, &before, &after);
     }
 
     struct upgrade_drain *drain = &judge->drains[(size_t)(after.silo_id.data[1] - '0') % UPGRADE_JUDGE_SILOS];
@@ -461,9 +466,10 @@ static void check_drain(struct upgrade_judge *judge, const struct change *change
  *
  * There is an exception if the drain has waited for the full cache time. A tracker that learned of the drain late may
  * have named the silo after the drain began. */
-void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct cached_location *place)
+void upgrade_judge_check_cached_location(struct upgrade_judge *judge, const char *caller,
+                                         const struct cached_location *place)
 {
-    follow_epoch(judge);
+    forget_outdated_records(judge);
     const struct upgrade_drain *drain = &judge->drains[(size_t)(place->silo_id[1] - '0') % UPGRADE_JUDGE_SILOS];
     bool is_gone = drain->incarnation == place->incarnation && drain->phase >= DRAIN_PHASE_UNREACHABLE &&
                    drain->phase <= DRAIN_PHASE_EMPTY && drain->unreachable_us != 0;
@@ -484,16 +490,16 @@ void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const
 
 /* ---- changes ---- */
 
-bool change_restores(const struct change *change)
+bool change_restores_records(const struct change *change)
 {
     return change->event == CHANGE_EVENT_SNAPSHOT_RESTORED || change->event == CHANGE_EVENT_CLUSTER_CREATED ||
            change->event == CHANGE_EVENT_DECISIONS_PUT_BACK;
 }
 
-void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change)
+void upgrade_judge_check_change(struct upgrade_judge *judge, const struct change *change)
 {
-    bool is_restored = change_restores(change);
-    follow_epoch(judge);
+    bool is_restored = change_restores_records(change);
+    forget_outdated_records(judge);
     if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         forget_records(judge);
     }
@@ -512,7 +518,7 @@ void upgrade_judge_append(struct upgrade_judge *judge, const struct change *chan
             }
             break;
         case RECORD_KIND_SILO: judge->silo_put_us = now(judge); break;
-        case RECORD_KIND_ACTOR_TYPE: note_state(judge, change, image); break;
+        case RECORD_KIND_ACTOR_TYPE: note_and_check_type_state(judge, change, image); break;
         default: break;
         }
     }
@@ -540,7 +546,7 @@ static void check_retirable(struct upgrade_judge *judge, unsigned tracker, const
     }
 }
 
-void upgrade_judge_versions(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply)
+void upgrade_judge_check_version_list(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply)
 {
     Quark__Version__V1__ListVersionsResponse *answer =
         quark__version__v1__list_versions_response__unpack(NULL, reply->answer.len, reply->answer.data);

@@ -1,5 +1,5 @@
 /* Checks the general rules for rollouts, drains and retirable versions, in every kind of story. README.md lists the
- * rules. The judge reports violations with world_broken. */
+ * rules. The judge reports violations with world_report_broken_rule. */
 #ifndef QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 #define QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 
@@ -30,7 +30,7 @@ struct upgrade_query {
 /* The last drain of a silo. */
 struct upgrade_drain {
     uint64_t incarnation;
-    int phase;
+    int phase; /* A value of DrainPhase. */
     uint64_t announced_revision;
     int64_t announced_us;
     int64_t unreachable_us;
@@ -39,15 +39,16 @@ struct upgrade_drain {
 /* The rollout state of an actor type, which applies from `revision` on. */
 struct upgrade_state {
     uint64_t revision;
-    uint64_t rollout;
-    uint64_t grows_since; /* The revision at which the rollout began, or its share last fell. */
-    uint32_t basis_points;
+    uint64_t rollout;      /* The rollout's number, or 0 if no rollout decides the share. */
+    uint64_t grows_since;  /* The revision at which the rollout began, or its share last fell. */
+    uint32_t basis_points; /* The target's share of the actors, in 1/10,000. */
     char target[16];
 };
 
-/* The versions to which trackers have sent one actor while a rollout's share grew. */
+/* Records when finds sent one actor to a rollout's target, and when to another version. While the target's share
+ * grows, the actor must not leave the target again. */
 struct upgrade_actor {
-    uint64_t grows_since;
+    uint64_t grows_since;     /* The upgrade_state.grows_since to which the next two members belong. */
     uint64_t target_revision; /* The first revision at which the actor got the target version, or 0. */
     uint64_t other_revision;  /* The last revision at which the actor got another version. */
 };
@@ -70,37 +71,40 @@ struct upgrade_judge {
     uint64_t epoch;      /* The value of log_judge.epoch to which the remembered records belong. */
 
     /* Statistics for the summary that main.c prints. */
-    uint64_t steps;
-    uint64_t drained;
-    uint64_t called;
-    uint64_t retirable;
+    uint64_t steps;     /* How many changes of rollouts the judge has checked. */
+    uint64_t drained;   /* How many drains have reached EMPTY. */
+    uint64_t called;    /* How many calls used a cached answer. */
+    uint64_t retirable; /* How often a tracker listed a version as RETIRABLE. */
 };
 
 /* Returns whether the change brings back records that the store has lost. */
-bool change_restores(const struct change *change);
+bool change_restores_records(const struct change *change);
 
 void upgrade_judge_init(struct upgrade_judge *judge, struct world *world);
 
 /* Returns how many silos in the store offer this version and may get calls. */
-uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *actor_type, const char *version);
+uint32_t upgrade_judge_count_eligible_silos(const struct upgrade_judge *judge, const char *actor_type,
+                                            const char *version);
 
 /* Notes the time of an operator's write. Call it before the write is first sent. */
-void upgrade_judge_asked(struct upgrade_judge *judge, const struct call_args *args);
+void upgrade_judge_note_request(struct upgrade_judge *judge, const struct call_args *args);
 
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
-void upgrade_judge_append(struct upgrade_judge *judge, const struct change *change);
+void upgrade_judge_check_change(struct upgrade_judge *judge, const struct change *change);
 
 /* Forgets the queries that the tracker may not have shared with the others yet. Call it when its process ends. */
-void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker);
+void upgrade_judge_note_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker);
 
 /* Notes a caller's query and checks the answer. `tracker` and `process` identify the process that the caller asked. */
-void upgrade_judge_found(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker, uint64_t process,
-                         const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer);
+void upgrade_judge_check_find(struct upgrade_judge *judge, const struct call_args *args, unsigned tracker,
+                              uint64_t process, const struct reply *reply,
+                              const Quark__Version__V1__FindCompatibleSilosResponse *answer);
 
 /* Checks that a caller's cached answer does not lead to a drained silo. Call it when the caller uses that answer. */
-void upgrade_judge_called(struct upgrade_judge *judge, const char *caller, const struct cached_location *place);
+void upgrade_judge_check_cached_location(struct upgrade_judge *judge, const char *caller,
+                                         const struct cached_location *place);
 
 /* Checks an answer of ListVersions: no version that callers still use may be RETIRABLE. */
-void upgrade_judge_versions(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply);
+void upgrade_judge_check_version_list(struct upgrade_judge *judge, unsigned tracker, const struct reply *reply);
 
 #endif

@@ -14,12 +14,12 @@ static int64_t now(const struct upgrade_operator *upgrader)
 
 static void schedule_next_call(struct upgrade_operator *upgrader, int64_t least_us, int64_t most_us)
 {
-    timeline_set(&upgrader->world->timeline, &upgrader->next,
-                 now(upgrader) + dice_between(&upgrader->world->dice, least_us, most_us));
+    timeline_schedule(&upgrader->world->timeline, &upgrader->next,
+                      now(upgrader) + dice_between(&upgrader->world->dice, least_us, most_us));
 }
 
 /* If the outcome is unknown, the operator retries at a random tracker with the same request id. */
-static void on_end(void *data, const struct call_args *args, const struct reply *reply)
+static void on_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct upgrade_operator *upgrader = data;
     struct world *world = upgrader->world;
@@ -35,14 +35,14 @@ static void on_end(void *data, const struct call_args *args, const struct reply 
     }
 
     if (args->kind == CALL_LIST_VERSIONS && reply->status == QVT_OK) {
-        upgrade_judge_versions(&world->upgrades, upgrader->endpoint, reply);
+        upgrade_judge_check_version_list(&world->upgrades, upgrader->endpoint, reply);
     }
 
     upgrader->has_open_request = false;
     schedule_next_call(upgrader, 0, 2000000 * (int64_t)world->time_scale);
 }
 
-static void choose_rollout(struct upgrade_operator *upgrader)
+static void choose_rollout_command(struct upgrade_operator *upgrader)
 {
     /* In RolloutAction, 1 is PAUSE, 2 is RESUME, 3 is ADVANCE and 4 is ROLL_BACK. */
     static const int ACTIONS[] = {1, 2, 2, 3, 3, 4};
@@ -63,7 +63,7 @@ static void choose_rollout(struct upgrade_operator *upgrader)
     }
 }
 
-static void choose_drain(struct upgrade_operator *upgrader)
+static void choose_drain_command(struct upgrade_operator *upgrader)
 {
     struct world *world = upgrader->world;
     struct call_args *args = &upgrader->args;
@@ -76,7 +76,7 @@ static void choose_drain(struct upgrade_operator *upgrader)
 
 /* Usually moves one of only two actors, so that the same slot moves many times. Sometimes unregisters a silo whose
  * process keeps running. */
-static void choose_for_homes(struct world *world, struct call_args *args)
+static void choose_move_or_unregistration(struct world *world, struct call_args *args)
 {
     args->kind = !world->faults_are_over && dice_per_mille(&world->dice, 80) ? CALL_UNREGISTER : CALL_MOVE_ACTOR;
     (void)snprintf(args->actor_id, sizeof args->actor_id, "%u", dice_roll(&world->dice, 2));
@@ -93,19 +93,19 @@ static void choose_request(struct upgrade_operator *upgrader)
     *args = (struct call_args){.kind = CALL_LIST_VERSIONS};
 
     if (world->has_homes && dice_per_mille(&world->dice, 750)) {
-        choose_for_homes(world, args);
+        choose_move_or_unregistration(world, args);
     } else if (roll < 4) {
-        choose_rollout(upgrader);
+        choose_rollout_command(upgrader);
     } else if (roll < 8) {
-        choose_drain(upgrader);
+        choose_drain_command(upgrader);
     } else if (roll < 9) {
         world_pick_silo(world, args->key);
         args->kind = CALL_CHECK_STOP;
     }
 
     if (call_is_write(args)) {
-        world_request_id(world, args->request_id);
-        upgrade_judge_asked(&world->upgrades, args);
+        world_make_request_id(world, args->request_id);
+        upgrade_judge_note_request(&world->upgrades, args);
     }
 
     upgrader->endpoint = dice_roll(&world->dice, world->tracker_count);
@@ -113,7 +113,7 @@ static void choose_request(struct upgrade_operator *upgrader)
     upgrader->has_open_request = true;
 }
 
-static void run_next(struct event *event)
+static void send_next_request(struct event *event)
 {
     struct upgrade_operator *upgrader = LIST_ENTRY(event, struct upgrade_operator, next);
     struct world *world = upgrader->world;
@@ -122,18 +122,18 @@ static void run_next(struct event *event)
             return;
         }
         if (now(upgrader) < world->quiet_until_us) {
-            timeline_set(&world->timeline, &upgrader->next, world->quiet_until_us);
+            timeline_schedule(&world->timeline, &upgrader->next, world->quiet_until_us);
             return;
         }
         choose_request(upgrader);
     }
     upgrader->call =
-        call_new(world, &world->trackers[upgrader->endpoint], &upgrader->args, CALL_TIMEOUT_US, on_end, upgrader);
+        call_new(world, &world->trackers[upgrader->endpoint], &upgrader->args, CALL_TIMEOUT_US, on_reply, upgrader);
 }
 
 void upgrade_operator_init(struct upgrade_operator *upgrader, struct world *world)
 {
     *upgrader = (struct upgrade_operator){.world = world};
-    upgrader->next = (struct event){.index = EVENT_NONE, .run = run_next};
+    upgrader->next = (struct event){.index = EVENT_NONE, .run = send_next_request};
     schedule_next_call(upgrader, 3000000, 9000000);
 }

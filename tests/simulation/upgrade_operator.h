@@ -8,11 +8,11 @@
 
 struct upgrade_operator {
     struct world *world;
-    unsigned endpoint;
+    unsigned endpoint; /* The index of the tracker that the operator calls. */
     struct call_args args;
     bool has_open_request; /* The request in `args` is in flight or waits for a retry. */
     struct call *call;
-    int64_t gives_up_us;
+    int64_t gives_up_us; /* When the operator stops retrying the request. */
     struct event next;
 };
 

@@ -7,18 +7,19 @@ bool upgrade_request_handles(enum call_kind kind)
     return (kind >= CALL_START_ROLLOUT && kind <= CALL_CANCEL_DRAIN) || kind >= CALL_FIND;
 }
 
-static void fill_time(struct upgrade_request *upgrade, const struct call_args *args)
+static void fill_duration(struct upgrade_request *upgrade, const struct call_args *args)
 {
     google__protobuf__duration__init(&upgrade->time);
     upgrade->time.seconds = args->step_ms / 1000;
     upgrade->time.nanos = (int32_t)(args->step_ms % 1000) * 1000000;
 }
 
-Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request *upgrade, const struct call_args *args)
+Quark__Version__V1__RolloutPolicy *upgrade_request_fill_policy(struct upgrade_request *upgrade,
+                                                               const struct call_args *args)
 {
     static const uint32_t SHARES[UPGRADE_REQUEST_STEPS] = {500, 2500, 6000, 10000};
     Quark__Version__V1__RolloutPolicy *policy = &upgrade->policy;
-    fill_time(upgrade, args);
+    fill_duration(upgrade, args);
 
     for (size_t i = 0; i < UPGRADE_REQUEST_STEPS; i++) {
         quark__version__v1__rollout_step__init(&upgrade->step[i]);
@@ -42,9 +43,9 @@ Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request 
     return policy;
 }
 
-static void fill_start(struct upgrade_request *upgrade, struct call_args *args)
+static void fill_start_rollout(struct upgrade_request *upgrade, struct call_args *args)
 {
-    const Quark__Version__V1__RolloutPolicy *policy = upgrade_request_steps(upgrade, args);
+    const Quark__Version__V1__RolloutPolicy *policy = upgrade_request_fill_policy(upgrade, args);
     Quark__Version__V1__Rollout *rollout = &upgrade->rollout;
     quark__version__v1__start_rollout_request__init(&upgrade->request.start);
     quark__version__v1__rollout__init(rollout);
@@ -95,7 +96,7 @@ static void fill_drain(struct upgrade_request *upgrade, struct call_args *args)
 
 void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args)
 {
-    fill_time(upgrade, args);
+    fill_duration(upgrade, args);
     if (args->service == NULL) {
         format_version(upgrade->version, args->minor);
     } else {
@@ -103,7 +104,7 @@ void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *arg
     }
 
     switch (args->kind) {
-    case CALL_START_ROLLOUT: fill_start(upgrade, args); break;
+    case CALL_START_ROLLOUT: fill_start_rollout(upgrade, args); break;
     case CALL_CONTROL_ROLLOUT:
         quark__version__v1__control_rollout_request__init(&upgrade->request.control);
         upgrade->request.control.actor_type = args->key;

@@ -37,7 +37,8 @@ struct upgrade_request {
 bool upgrade_request_handles(enum call_kind kind);
 
 /* Builds a rollout policy with the steps in `args`. The result points into *upgrade. */
-Quark__Version__V1__RolloutPolicy *upgrade_request_steps(struct upgrade_request *upgrade, const struct call_args *args);
+Quark__Version__V1__RolloutPolicy *upgrade_request_fill_policy(struct upgrade_request *upgrade,
+                                                               const struct call_args *args);
 
 /* Builds the request. It points into *args, so *args must outlive it. */
 void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *args);

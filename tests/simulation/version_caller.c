@@ -20,13 +20,13 @@ bool version_query_accepts(const struct version_query *query, unsigned build)
 
 /* ---- finds ---- */
 
-static void on_found(void *data, const struct call_args *args, const struct reply *reply)
+static void on_find_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct version_caller *caller = data;
     (void)args;
     caller->call = NULL;
     if (reply->status == QVT_OK) {
-        need_judge_found(&caller->world->needs, caller, reply);
+        need_judge_note_find(&caller->world->needs, caller, reply);
         caller->asks_us = now(caller) + dice_between(&caller->world->dice, caller->pause_us / 2, caller->pause_us);
     }
 }
@@ -36,7 +36,7 @@ static void on_found(void *data, const struct call_args *args, const struct repl
 static void send_find(struct version_caller *caller)
 {
     struct world *world = caller->world;
-    struct tracker *tracker = world_any_tracker(world);
+    struct tracker *tracker = world_pick_tracker(world);
     struct call_args args = {
         .kind = CALL_FIND, .has_version = true, .minor = caller->query.minor, .is_strict = caller->query.is_strict};
     args.key[0] = first_type_name(caller->query.team->deployment.types);
@@ -50,7 +50,7 @@ static void send_find(struct version_caller *caller)
 
     caller->tracker = tracker;
     caller->process = tracker->process;
-    caller->call = call_new(world, tracker, &args, CALL_TIMEOUT_US, on_found, caller);
+    caller->call = call_new(world, tracker, &args, CALL_TIMEOUT_US, on_find_reply, caller);
 }
 
 /* ---- queries ---- */
@@ -63,7 +63,7 @@ static void set_query(struct version_caller *caller, struct version_query query)
     caller->query = query;
     caller->since_us = caller->asks_us = now(caller);
     caller->pause_us = PAUSES_US[dice_roll(&caller->world->dice, sizeof PAUSES_US / sizeof PAUSES_US[0])];
-    need_judge_new_query(&caller->world->needs, caller);
+    need_judge_note_new_query(&caller->world->needs, caller);
 
     if (query.team != NULL) {
         world_trace(caller->world, "%s asks %s for 1.%u.0, %s", caller->name, query.team->service, query.minor,
@@ -99,7 +99,7 @@ static void update_program_query(struct version_caller *caller)
 static void update_pod_query(const struct version_callers *callers, struct version_caller *caller)
 {
     const struct silo *silo = &caller->pod->silo;
-    const bool runs = pod_runs(caller->pod) && silo->incarnation != 0;
+    const bool runs = pod_is_running(caller->pod) && silo->incarnation != 0;
     if (caller->query.team != NULL && (!runs || silo->started_us > caller->since_us)) {
         set_query(caller, (struct version_query){.team = NULL});
     }

@@ -11,11 +11,12 @@
 /* There is one caller for each outside program, and one for each pod of `front`. */
 #define VERSION_CALLERS (VERSION_CALLER_PROGRAMS + DEPLOYMENT_PODS)
 
-/* A caller asks for the actor type of this team, in the version 1.MINOR.0. */
+/* What a caller asks trackers to find: silos of one team's service that offer a certain version. */
 struct version_query {
-    const struct team *team; /* NULL while the caller has no query. */
-    unsigned minor;
-    bool is_strict; /* Selects the compatibility mode STRICT instead of BACKWARD. */
+    const struct team *team; /* The team whose service is called, or NULL while the caller has no query. */
+    unsigned minor;          /* The caller asks for the version 1.MINOR.0. */
+    /* If set, only that version fits (STRICT). Otherwise later ones fit too (BACKWARD). */
+    bool is_strict;
 };
 
 struct version_caller {
@@ -23,10 +24,10 @@ struct version_caller {
     char name[8];
     const struct pod *pod; /* The pod in which the caller runs, or NULL for an outside program. */
     struct version_query query;
-    int64_t since_us;   /* When the caller got its current query. */
-    int64_t changes_us; /* When an outside program changes its query. */
-    int64_t pause_us;   /* The longest time between two finds. */
-    int64_t asks_us;
+    int64_t since_us;              /* When the caller got its current query. */
+    int64_t changes_us;            /* When an outside program changes its query. */
+    int64_t pause_us;              /* The longest time between two finds. */
+    int64_t asks_us;               /* When the next find is due. */
     struct call *call;             /* The request in flight, or NULL. */
     const struct tracker *tracker; /* The tracker that the caller asked last. */
     uint64_t process;              /* The process number of that tracker at that time. */

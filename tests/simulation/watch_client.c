@@ -31,7 +31,7 @@ static int64_t now(const struct watch_client *watch)
 
 /* ---- the tracker's side ---- */
 
-static bool is_open(void *data)
+static bool has_room_in_window(void *data)
 {
     const struct watch_client *watch = data;
     return watch->packet_count < WINDOW;
@@ -42,7 +42,7 @@ static void schedule_arrival(struct watch_client *watch)
     if (!list_is_empty(&watch->packets)) {
         const struct packet *packet = LIST_ENTRY(watch->packets.next, struct packet, link);
         int64_t at_us = packet->at_us > watch->stalled_until_us ? packet->at_us : watch->stalled_until_us;
-        timeline_set(&watch->world->timeline, &watch->arrival, at_us);
+        timeline_schedule(&watch->world->timeline, &watch->arrival, at_us);
     }
 }
 
@@ -55,7 +55,7 @@ static void queue_packet(struct watch_client *watch, const uint8_t *data, size_t
     }
 
     packet->len = len;
-    packet->at_us = now(watch) + world_delay_us(watch->world, watch->tracker->index);
+    packet->at_us = now(watch) + world_tracker_delay_us(watch->world, watch->tracker->index);
     packet->at_us = packet->at_us < watch->last_arrival_us ? watch->last_arrival_us : packet->at_us;
     watch->last_arrival_us = packet->at_us;
     watch->packet_count++;
@@ -76,12 +76,12 @@ static qvt_status send_blob(void *data, qvt_blob *message)
     return QVT_OK;
 }
 
-static size_t count_queued(void *data)
+static size_t count_queued_packets(void *data)
 {
     return ((const struct watch_client *)data)->packet_count;
 }
 
-static void on_end(void *data, const qvt_error *error)
+static void on_stream_end(void *data, const qvt_error *error)
 {
     struct watch_client *watch = data;
     world_trace(watch->world, "watch %s is ended: %s", watch->name, error->message);
@@ -99,7 +99,7 @@ static void forget_packets(struct watch_client *watch)
         free(packet);
     }
     watch->packet_count = 0;
-    timeline_remove(&watch->world->timeline, &watch->arrival);
+    timeline_cancel(&watch->world->timeline, &watch->arrival);
 }
 
 void watch_client_disconnect(struct watch_client *watch)
@@ -109,35 +109,36 @@ void watch_client_disconnect(struct watch_client *watch)
     watch->tracker = NULL;
     watch->is_loading = false;
     forget_packets(watch);
-    timeline_remove(&watch->world->timeline, &watch->ack);
+    timeline_cancel(&watch->world->timeline, &watch->ack);
 
     if (watcher != NULL) {
         watcher_free(watcher);
     }
 
-    timeline_set(&watch->world->timeline, &watch->connect,
-                 now(watch) + dice_between(&watch->world->dice, 5000, 1500000));
+    timeline_schedule(&watch->world->timeline, &watch->connect,
+                      now(watch) + dice_between(&watch->world->dice, 5000, 1500000));
 }
 
 void watch_client_reload(struct watch_client *watch, int64_t pause_us)
 {
     watch_client_disconnect(watch);
     watch->has_position = false;
-    timeline_set(&watch->world->timeline, &watch->connect, now(watch) + pause_us);
+    timeline_schedule(&watch->world->timeline, &watch->connect, now(watch) + pause_us);
 }
 
-void watch_client_stall(struct watch_client *watch, int64_t until_us)
+void watch_client_stall_until(struct watch_client *watch, int64_t until_us)
 {
     watch->stalled_until_us = until_us;
     schedule_arrival(watch);
 }
 
-static void run_connect(struct event *event)
+static void connect_to_tracker(struct event *event)
 {
     struct watch_client *watch = LIST_ENTRY(event, struct watch_client, connect);
     struct world *world = watch->world;
-    struct tracker *tracker = world_any_tracker(world);
-    static const struct watch_sink sink = {NULL, is_open, send_message, send_blob, count_queued, on_end, NULL};
+    struct tracker *tracker = world_pick_tracker(world);
+    static const struct watch_sink sink = {
+        NULL, has_room_in_window, send_message, send_blob, count_queued_packets, on_stream_end, NULL};
     struct watch_sink mine = sink;
     struct watch_query query = {.cluster = "", .resume_after = watch->has_position ? &watch->position : NULL};
     static const Quark__Version__V1__RecordKind homes = QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_HOMES;
@@ -175,16 +176,16 @@ static void schedule_ack(struct watch_client *watch)
         watch->has_position && !watch->is_loading && !position_equal(&watch->position, &watch->acknowledged);
     if (watch->answers_finds && watch->watcher != NULL && has_changed && watch->ack.index == EVENT_NONE) {
         watch->acknowledged = watch->position;
-        timeline_set(&watch->world->timeline, &watch->ack,
-                     now(watch) + world_delay_us(watch->world, watch->tracker->index));
+        timeline_schedule(&watch->world->timeline, &watch->ack,
+                          now(watch) + world_tracker_delay_us(watch->world, watch->tracker->index));
     }
 }
 
-static void run_ack(struct event *event)
+static void deliver_ack(struct event *event)
 {
     struct watch_client *watch = LIST_ENTRY(event, struct watch_client, ack);
     if (!tracker_is_responsive(watch->tracker)) {
-        timeline_set(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
+        timeline_schedule(&watch->world->timeline, event, watch->tracker->link.stopped_until_us);
         return;
     }
 
@@ -250,11 +251,11 @@ static void apply_change(struct watch_client *watch, const Quark__Version__V1__C
     bool follows = position.revision == last->revision + 1 && change->previous_token == last->token &&
                    (last->revision == 0 || strcmp(position.store_id, last->store_id) == 0);
     if (watch->is_loading || !follows) {
-        world_broken(watch->world, "watch %s at revision %" PRIu64 " gets %" PRIu64 "%s", watch->name, last->revision,
-                     position.revision, watch->is_loading ? " within a walk" : "");
+        world_report_broken_rule(watch->world, "watch %s at revision %" PRIu64 " gets %" PRIu64 "%s", watch->name,
+                                 last->revision, position.revision, watch->is_loading ? " within a walk" : "");
     }
 
-    log_judge_position(&watch->world->log_judge, watch->name, &position);
+    log_judge_check_position(&watch->world->log_judge, watch->name, &position);
     memcpy(watch->store_id, position.store_id, sizeof watch->store_id);
     for (size_t i = 0; i < change->n_puts; i++) {
         keep_record(watch, change->puts[i]);
@@ -272,10 +273,10 @@ static void apply_change(struct watch_client *watch, const Quark__Version__V1__C
 static void apply_position(struct watch_client *watch, const Quark__Version__V1__Position *from, bool progress)
 {
     struct position position = read_position(from);
-    log_judge_position(&watch->world->log_judge, watch->name, &position);
+    log_judge_check_position(&watch->world->log_judge, watch->name, &position);
     if (progress && (watch->is_loading || !position_equal(&position, &watch->position))) {
-        world_broken(watch->world, "watch %s at revision %" PRIu64 " is told that it saw %" PRIu64, watch->name,
-                     watch->position.revision, position.revision);
+        world_report_broken_rule(watch->world, "watch %s at revision %" PRIu64 " is told that it saw %" PRIu64,
+                                 watch->name, watch->position.revision, position.revision);
     }
 
     watch->position = position;
@@ -305,11 +306,11 @@ static void apply_response(struct watch_client *watch, const Quark__Version__V1_
             apply_position(watch, response->position, true);
         }
         break;
-    default: world_broken(watch->world, "watch %s gets what it does not know", watch->name); break;
+    default: world_report_broken_rule(watch->world, "watch %s gets what it does not know", watch->name); break;
     }
 }
 
-static void run_arrival(struct event *event)
+static void deliver_next_packet(struct event *event)
 {
     struct watch_client *watch = LIST_ENTRY(event, struct watch_client, arrival);
     struct packet *packet = LIST_ENTRY(watch->packets.next, struct packet, link);
@@ -337,7 +338,7 @@ static void run_arrival(struct event *event)
 }
 
 /* Counts the records that a view must have. A view omits the records of upgrades, such as rollouts and drains. */
-static size_t count_watched(const struct store_node *node)
+static size_t count_watched_records(const struct store_node *node)
 {
     size_t count = 0;
     for (size_t i = 0; i < node->record_count; i++) {
@@ -350,21 +351,22 @@ void watch_client_check_view(struct watch_client *watch)
 {
     const struct store_node *node = &watch->world->store.primary;
     if (!position_equal(&watch->position, &node->head)) {
-        world_broken(watch->world, "watch %s stays at revision %" PRIu64 " when nothing is wrong", watch->name,
-                     watch->position.revision);
+        world_report_broken_rule(watch->world, "watch %s stays at revision %" PRIu64 " when nothing is wrong",
+                                 watch->name, watch->position.revision);
         return;
     }
 
     size_t same = 0;
     for (size_t i = 0; i < watch->record_count; i++) {
         const struct seen_record *seen = &watch->records[i];
-        const struct image *image = store_model_record(&watch->world->store, seen->kind, qvt_slice_text(seen->key));
+        const struct image *image =
+            store_model_find_record(&watch->world->store, seen->kind, qvt_slice_text(seen->key));
         same += image != NULL && image_origin(image).revision == seen->mod_revision ? 1 : 0;
     }
 
-    if (same != watch->record_count || same != count_watched(node)) {
-        world_broken(watch->world, "watch %s has %zu records, %zu of them right, of %zu", watch->name,
-                     watch->record_count, same, count_watched(node));
+    if (same != watch->record_count || same != count_watched_records(node)) {
+        world_report_broken_rule(watch->world, "watch %s has %zu records, %zu of them right, of %zu", watch->name,
+                                 watch->record_count, same, count_watched_records(node));
     }
 }
 
@@ -374,13 +376,13 @@ void watch_client_init(struct watch_client *watch, struct world *world, unsigned
     snprintf(watch->name, sizeof watch->name, "w%u", index);
     list_init(&watch->packets);
 
-    watch->connect = (struct event){.index = EVENT_NONE, .run = run_connect};
-    watch->arrival = (struct event){.index = EVENT_NONE, .run = run_arrival};
-    watch->ack = (struct event){.index = EVENT_NONE, .run = run_ack};
+    watch->connect = (struct event){.index = EVENT_NONE, .run = connect_to_tracker};
+    watch->arrival = (struct event){.index = EVENT_NONE, .run = deliver_next_packet};
+    watch->ack = (struct event){.index = EVENT_NONE, .run = deliver_ack};
     watch->answers_finds = dice_per_mille(&world->dice, 500);
 
-    timeline_set(&world->timeline, &watch->connect,
-                 world->timeline.now_us + dice_between(&world->dice, 100000, 5000000));
+    timeline_schedule(&world->timeline, &watch->connect,
+                      world->timeline.now_us + dice_between(&world->dice, 100000, 5000000));
 }
 
 void watch_client_deinit(struct watch_client *watch)

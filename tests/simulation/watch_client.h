@@ -18,7 +18,7 @@ struct tracker;
 struct seen_record {
     uint32_t kind;
     char key[64];
-    uint64_t mod_revision;
+    uint64_t mod_revision; /* The revision of the record's last change. */
 };
 
 struct watch_client {
@@ -29,8 +29,8 @@ struct watch_client {
     uint64_t watch_number;   /* How many streams the client has opened. */
     struct list packets;     /* The messages in flight to the client, oldest first. */
     size_t packet_count;
-    int64_t last_arrival_us;
-    bool is_loading; /* The tracker is sending all records after a reset. */
+    int64_t last_arrival_us; /* When the newest message in flight arrives. */
+    bool is_loading;         /* The tracker is sending all records after a reset. */
     bool has_position;
     struct position position; /* The position of the last change that the client has applied. */
     struct seen_record records[WATCH_CLIENT_RECORDS];
@@ -59,7 +59,7 @@ void watch_client_disconnect(struct watch_client *watch);
 void watch_client_reload(struct watch_client *watch, int64_t pause_us);
 
 /* Makes the client read no message until until_us. */
-void watch_client_stall(struct watch_client *watch, int64_t until_us);
+void watch_client_stall_until(struct watch_client *watch, int64_t until_us);
 
 /* Checks that the view equals the store's records. Call it at the end of a story, when all changes have arrived. */
 void watch_client_check_view(struct watch_client *watch);

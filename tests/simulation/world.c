@@ -51,13 +51,22 @@ enum { ETAG_FIELD = 20 };
 
 /* ---- helpers for all participants ---- */
 
-int64_t world_delay_us(struct world *world, unsigned tracker)
+static int64_t pick_delay_us(struct world *world, int64_t usual_us)
 {
-    int64_t usual_us = world->delay_us[tracker];
     if (!world->faults_are_over && dice_per_mille(&world->dice, 10)) {
         return dice_between(&world->dice, usual_us, usual_us + 500000);
     }
     return dice_between(&world->dice, usual_us / 2, usual_us * 2);
+}
+
+int64_t world_tracker_delay_us(struct world *world, unsigned tracker)
+{
+    return pick_delay_us(world, world->delay_us[tracker]);
+}
+
+int64_t world_peer_delay_us(struct world *world)
+{
+    return pick_delay_us(world, world->peer_delay_us);
 }
 
 void world_pick_silo(struct world *world, char out[16])
@@ -66,7 +75,7 @@ void world_pick_silo(struct world *world, char out[16])
     memcpy(out, world->has_homes ? world->homed_silos[index].self.key : world->silos[index].id, 16);
 }
 
-struct tracker *world_any_tracker(struct world *world)
+struct tracker *world_pick_tracker(struct world *world)
 {
     return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
 }
@@ -93,7 +102,7 @@ void world_trace(struct world *world, const char *format, ...)
     }
 }
 
-void world_broken(struct world *world, const char *format, ...)
+void world_report_broken_rule(struct world *world, const char *format, ...)
 {
     va_list arguments;
     if (world->broken[0] == '\0') {
@@ -104,9 +113,9 @@ void world_broken(struct world *world, const char *format, ...)
     }
 }
 
-void world_tracker_gone(struct world *world, struct tracker *tracker)
+void world_note_tracker_gone(struct world *world, struct tracker *tracker)
 {
-    upgrade_judge_tracker_gone(&world->upgrades, tracker);
+    upgrade_judge_note_tracker_gone(&world->upgrades, tracker);
     for (unsigned i = 0; i < world->watch_count; i++) {
         if (world->watches[i].tracker == tracker) {
             watch_client_disconnect(&world->watches[i]);
@@ -114,7 +123,7 @@ void world_tracker_gone(struct world *world, struct tracker *tracker)
     }
 }
 
-void world_etag(const struct image *image, char etag[POSITION_TEXT_MAX])
+void world_copy_etag(const struct image *image, char etag[POSITION_TEXT_MAX])
 {
     etag[0] = '\0';
     qvt_slice rest = image == NULL ? qvt_slice_make(NULL, 0) : image_value(image);
@@ -128,7 +137,7 @@ void world_etag(const struct image *image, char etag[POSITION_TEXT_MAX])
     }
 }
 
-void world_request_id(struct world *world, char out[24])
+void world_make_request_id(struct world *world, char out[24])
 {
     snprintf(out, 24, "q%" PRIu64, ++world->requests);
 }
@@ -145,40 +154,40 @@ uint64_t world_request_number(qvt_slice request_id)
 
 /* ---- callbacks of the store ---- */
 
-static void on_changed(void *data)
+static void on_store_changed(void *data)
 {
     struct world *world = data;
-    decision_judge_changed(&world->decisions);
+    decision_judge_check_store(&world->decisions);
     if (world->has_release) {
-        auto_rollout_judge_changed(&world->auto_rollouts);
+        auto_rollout_judge_check_store(&world->auto_rollouts);
     }
     for (unsigned i = 0; i < world->tracker_count; i++) {
-        store_link_notify(&world->trackers[i].link);
+        store_link_schedule_notifications(&world->trackers[i].link);
     }
 }
 
-static bool on_append(void *data, struct change *change)
+static bool check_change_with_judges(void *data, struct change *change)
 {
     struct world *world = data;
-    log_judge_append(&world->log_judge, change);
-    upgrade_judge_append(&world->upgrades, change);
+    log_judge_check_change(&world->log_judge, change);
+    upgrade_judge_check_change(&world->upgrades, change);
     if (world->has_homes) {
-        homes_judge_append(&world->homes, change);
+        homes_judge_check_change(&world->homes, change);
     }
 
     if (world->has_release) {
-        release_judge_append(&world->releases, change);
-        decision_judge_append(&world->decisions, change);
-        auto_rollout_judge_append(&world->auto_rollouts, change);
+        release_judge_check_change(&world->releases, change);
+        decision_judge_check_change(&world->decisions, change);
+        auto_rollout_judge_check_change(&world->auto_rollouts, change);
     }
 
     if (world->has_services) {
-        service_judge_append(&world->services, change);
-        decision_judge_append_services(&world->decisions, change);
+        service_judge_check_change(&world->services, change);
+        decision_judge_note_rejections(&world->decisions, change);
     }
 
     if (world->has_version_callers) {
-        need_judge_append(&world->needs, change);
+        need_judge_check_change(&world->needs, change);
     }
     return world->broken[0] == '\0';
 }
@@ -186,19 +195,19 @@ static bool on_append(void *data, struct change *change)
 static void on_cluster_deleted(void *data)
 {
     struct world *world = data;
-    log_judge_cluster_deleted(&world->log_judge);
+    log_judge_note_cluster_deleted(&world->log_judge);
 }
 
 static void on_new_store_id(void *data)
 {
     struct world *world = data;
-    log_judge_new_store_id(&world->log_judge);
+    log_judge_note_new_store_id(&world->log_judge);
     world->is_loss_unnoticed = false;
 }
 
 /* ---- setting up and running a story ---- */
 
-static void set_limits(struct world *world)
+static void choose_limits(struct world *world)
 {
     world->limits = (struct cluster_limits)CLUSTER_LIMITS_DEFAULT;
     world->limits.history_changes = dice_per_mille(&world->dice, 500) ? 300 : 1000;
@@ -208,7 +217,7 @@ static void set_limits(struct world *world)
     world->limits.preserve_max_us = 15000000;
 }
 
-static void set_network(struct world *world)
+static void choose_network_quality(struct world *world)
 {
     static const int64_t usual_us[] = {50, 200, 1000, 5000, 20000};
     int64_t delay_us = usual_us[dice_roll(&world->dice, 5)];
@@ -219,6 +228,7 @@ static void set_network(struct world *world)
     if (dice_per_mille(&world->dice, 400)) {
         world->delay_us[0] += 2000;
     }
+    world->peer_delay_us = world->delay_us[0];
     world->loss_per_mille = dice_per_mille(&world->dice, 600) ? dice_roll(&world->dice, 30) : 0;
 }
 
@@ -246,16 +256,16 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->timeline.now_us = world->begin_us = BEGIN_US;
 
     store_model_init(&world->store);
-    world->store.on_changed = on_changed;
-    world->store.on_append = on_append;
+    world->store.on_changed = on_store_changed;
+    world->store.on_append = check_change_with_judges;
     world->store.on_new_store_id = on_new_store_id;
     world->store.on_cluster_deleted = on_cluster_deleted;
     world->store.data = world;
     world->store.clock_offset_us = dice_between(&world->dice, -3000000, 3000000);
     world->store.lag_us = dice_between(&world->dice, 100, 200000);
 
-    set_limits(world);
-    set_network(world);
+    choose_limits(world);
+    choose_network_quality(world);
     world->loses_data = dice_per_mille(&world->dice, 300);
     world->deletes = seed % 4 == 0;
 
@@ -269,7 +279,7 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
 }
 
 /* Sets up a story with homes. If the story has no faults, the judge requires that no actor's message is lost. */
-static void plan_homes(struct world *world, bool is_fault_free)
+static void set_up_homes_story(struct world *world, bool is_fault_free)
 {
     world->limits.home_lease_ms = 3000;
     world->limits.move_overdue_us = 4000000;
@@ -289,7 +299,7 @@ static void plan_homes(struct world *world, bool is_fault_free)
 
 /* Sets up a story whose silos run in pods. The admin stays idle until the final check, because its random policies
  * would change the conditions of the rollout's steps. */
-static void plan_pods(struct world *world)
+static void set_up_pods_story(struct world *world)
 {
     world->limits.lease_default_ms = dice_per_mille(&world->dice, 500) ? 3000 : 6000;
     world->silo_count = world->operator_count = world->caching_caller_count = 0;
@@ -339,7 +349,7 @@ static void start_participants(struct world *world)
 
 static void run_until(struct world *world, int64_t until_us)
 {
-    while (world->broken[0] == '\0' && timeline_step(&world->timeline, until_us)) {}
+    while (world->broken[0] == '\0' && timeline_run_next_event(&world->timeline, until_us)) {}
 }
 
 /* Runs the timeline, and lets a random silo send a write at random intervals. */
@@ -364,14 +374,14 @@ static void check_trackers_commit(struct world *world)
 static void check_end(struct world *world)
 {
     if (world->has_homes) {
-        homes_judge_end(&world->homes);
+        homes_judge_check_end(&world->homes);
     }
 
-    log_judge_end(&world->log_judge);
+    log_judge_check_end(&world->log_judge);
     for (unsigned i = 0; i < world->tracker_count; i++) {
         if (!position_equal(&world->trackers[i].head, &world->store.primary.head)) {
-            world_broken(world, "%s stays at revision %" PRIu64 " when nothing is wrong", world->trackers[i].name,
-                         world->trackers[i].head.revision);
+            world_report_broken_rule(world, "%s stays at revision %" PRIu64 " when nothing is wrong",
+                                     world->trackers[i].name, world->trackers[i].head.revision);
         }
     }
 
@@ -400,7 +410,7 @@ static void deinit_world(struct world *world)
 
 static void run_homes_story(struct world *world, bool is_fault_free)
 {
-    plan_homes(world, is_fault_free);
+    set_up_homes_story(world, is_fault_free);
     start_participants(world);
     if (is_fault_free) {
         faults_end(&world->faults);
@@ -415,7 +425,7 @@ static void run_homes_story(struct world *world, bool is_fault_free)
 static void run_release_story(struct world *world, bool is_automatic)
 {
     struct release_operator *releaser = &world->release.releaser;
-    plan_pods(world);
+    set_up_pods_story(world);
     release_init(&world->release, world, is_automatic);
     start_participants(world);
 
@@ -429,11 +439,11 @@ static void run_release_story(struct world *world, bool is_automatic)
     } while (world->broken[0] == '\0' && !release_operator_is_done(releaser) && !world->release.is_unguarded &&
              world->timeline.now_us < faults_ended_us + RELEASE_END_US);
 
-    release_judge_end(&world->releases);
+    release_judge_check_end(&world->releases);
     release_end(&world->release);
 }
 
-static void finish_releases(struct world *world)
+static void await_and_check_releases(struct world *world)
 {
     const struct team *teams = world->teams;
     const int64_t until_us = world->timeline.now_us + SERVICES_END_US;
@@ -443,14 +453,14 @@ static void finish_releases(struct world *world)
              world->timeline.now_us < until_us);
 
     for (unsigned i = 0; i < TEAMS; i++) {
-        service_judge_end(&world->services, &teams[i]);
+        service_judge_check_end(&world->services, &teams[i]);
     }
 }
 
 static void run_services_story(struct world *world)
 {
     struct team *teams = world->teams;
-    plan_pods(world);
+    set_up_pods_story(world);
     world->limits.gone_after_us = GONE_US;
     team_init(&teams[0], world, 0);
     team_init(&teams[1], world, 1);
@@ -461,12 +471,12 @@ static void run_services_story(struct world *world)
 
     run_until(world, world->begin_us + SERVICES_US);
     faults_end(&world->faults);
-    finish_releases(world);
+    await_and_check_releases(world);
 
     /* This last release runs without faults, so the judge's exceptions for faults do not apply. */
     if (world->has_retrying_callers) {
         team_deploy_bad_build(&teams[dice_roll(&world->dice, TEAMS)]);
-        finish_releases(world);
+        await_and_check_releases(world);
     }
 
     for (unsigned i = 0; i < TEAMS; i++) {
@@ -488,7 +498,7 @@ static void run_with_callers(struct world *world, int64_t until_us)
 
 static void run_callers_story(struct world *world)
 {
-    plan_pods(world);
+    set_up_pods_story(world);
     world->limits.gone_after_us = GONE_US;
     for (unsigned i = 0; i < TEAMS; i++) {
         team_init(&world->teams[i], world, i);

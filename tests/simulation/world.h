@@ -39,7 +39,7 @@ struct world {
     struct timeline timeline;
     struct dice dice; /* Random numbers for the clients and the network. */
 
-    /* Faults have their own generator, so that a change of the trackers' code does not shift the faults of a seed. */
+    /* Random numbers for the times and kinds of faults. README.md says which generator to use when. */
     struct dice fault_dice;
 
     struct dice tokens; /* Random numbers for the trackers' own code. */
@@ -82,6 +82,7 @@ struct world {
     int64_t begin_us;
     int64_t quiet_until_us;           /* Admins and operators begin no request before this time. */
     int64_t delay_us[WORLD_TRACKERS]; /* The typical one-way network delay of each tracker. */
+    int64_t peer_delay_us;            /* The typical one-way network delay between two silos. */
     uint32_t loss_per_mille;          /* The network loses this many of 1,000 messages. */
     uint32_t cache_ttl_ms;            /* How long callers may cache an answer. */
     unsigned newest_minor;            /* The highest minor version that silos may offer so far. */
@@ -112,30 +113,33 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
 void world_pick_silo(struct world *world, char out[16]);
 
 /* Returns a random tracker, which may be down. */
-struct tracker *world_any_tracker(struct world *world);
+struct tracker *world_pick_tracker(struct world *world);
 
 /* Returns a random delay for one message to or from the tracker with this index. */
-int64_t world_delay_us(struct world *world, unsigned tracker);
+int64_t world_tracker_delay_us(struct world *world, unsigned tracker);
+
+/* Returns a random delay for one message between two silos. */
+int64_t world_peer_delay_us(struct world *world);
 
 /* Decides at random whether the network loses one message. */
 bool world_loses_message(struct world *world);
 
 /* Reports a broken rule, which ends the story after the current event. Only the first report is kept. */
-void world_broken(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
+void world_report_broken_rule(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* Prints a line with the virtual time, if the program runs with --trace. */
 void world_trace(struct world *world, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* Disconnects the tracker's watches and informs upgrade_judge. Call it before the tracker's process ends. */
-void world_tracker_gone(struct world *world, struct tracker *tracker);
+void world_note_tracker_gone(struct world *world, struct tracker *tracker);
 
 /* Copies the record's etag to `etag`. Writes "" if `image` is NULL or has no etag. */
-void world_etag(const struct image *image, char etag[POSITION_TEXT_MAX]);
+void world_copy_etag(const struct image *image, char etag[POSITION_TEXT_MAX]);
 
 /* Writes a new, unique request id to `out`. */
-void world_request_id(struct world *world, char out[24]);
+void world_make_request_id(struct world *world, char out[24]);
 
-/* Returns the number in an id from world_request_id, counted from 1. Returns 0 for any other id. */
+/* Returns the number in an id from world_make_request_id, counted from 1. Returns 0 for any other id. */
 uint64_t world_request_number(qvt_slice request_id);
 
 #endif
