@@ -42,6 +42,7 @@ qvt_library(qvt_api
         methods/traffic.c
         problems/builds.c
         problems/calls.c
+        problems/closed_types.c
         problems/overlaps.c
         problems/problems.c
         problems/proxies.c

@@ -9,6 +9,7 @@ import { findingKindOf } from './finding_kinds.js';
 import { countsVotes, crashesOf, decisionOf, questionOf, shareOf, suspicionsOf } from './findings.js';
 import { count, duration, firstFew, number, percent, sentence, stepsText, time, worded, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
+import { problems } from './problems.js';
 import { badges, release, steps } from './release.js';
 import { rolloutActions } from './rollout_actions.js';
 import { to } from './route.js';
@@ -111,8 +112,12 @@ export function rolloutsView() {
 /** @type {Record<string, string>} */
 const PHASES = {
   queued: 'It still takes calls.', announced: 'Callers are learning to go elsewhere.', unreachable: 'Nobody calls it any more.',
-  emptying: 'It saves its actors.', empty: 'You may stop its process.', 'timed out': 'It did not report in time that it is empty.',
+  emptying: 'It saves its actors.', empty: 'Callers may still need it.', 'timed out': 'It did not report in time that it is empty.',
 };
+
+/** Only the tracker knows whether callers miss an empty silo. @param {Message<'Drain'>} drain */
+const phaseText = ({ siloId, phase }) => problems().some(({ kind, subject }) => kind === 'PROBLEM_KIND_SILO_DRAINED' && subject === siloId)
+  ? 'You may stop its process.' : PHASES[words(phase)];
 
 /** A silo that reports no actors may not count them. @param {Message<'Drain'>} drain */
 const actorsLeft = ({ actors, phase }) => actors || phase === 'DRAIN_PHASE_EMPTY' ? number(actors) : 'unknown';
@@ -125,7 +130,7 @@ export function drainsView() {
     const now = byId.get(drain.siloId);
     return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
       actorsLeft(now ?? drain), time(drain.startedAt), duration(drain.timeout),
-      row(now?.waitsFor && !now.queuePosition ? `It waits for ${now.waitsFor}.` : PHASES[words(drain.phase)],
+      row(now?.waitsFor && !now.queuePosition ? `It waits for ${now.waitsFor}.` : phaseText(drain),
         now?.queuePosition ? ` Place ${now.queuePosition} in the queue: ${now.waitsFor}` : undefined, buttons([cancelDrain(drain)]))];
   });
   return [

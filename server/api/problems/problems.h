@@ -46,6 +46,7 @@ struct problem {
 struct remedies {
     struct table unwanted;                  /* the silos and services that should go */
     struct table originals;                 /* the services that take the calls of unwanted ones */
+    struct table missed;                    /* the draining silos that callers need, so they should stay */
     uint64_t removed[REMEDIES_REMOVED_MAX]; /* the incarnations that remedies_may_remove has allowed to go */
     size_t removed_count;
     uint32_t stop_checks;
@@ -74,6 +75,9 @@ bool problems_will_list(const struct problems *problems, const struct problem *p
 
 /* Whether that time of the wall clock was in the last hour. Problems that are over are shown for so long. */
 bool problems_is_recent(const struct problems *problems, int64_t wall_us);
+
+/* What a text calls the caller. */
+qvt_slice problems_name_caller(const struct demand_caller *caller);
 
 /* The words of the owner's last rollout. */
 struct finding_words problems_words(const struct problems *problems, struct owner owner);
@@ -137,6 +141,12 @@ void problems_of_version_calls(struct problems *problems);
 /* Finds out whether the silo serves no call while its peers work. Returns whether it has added that problem. */
 bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo);
 
+/* ---- closed_types.c ---- */
+
+/* Finds out whether cordons or drains leave the type, or one of its callers, without a silo. The type has a living
+ * silo. */
+void problems_of_closed_silos(struct problems *problems, qvt_slice actor_type);
+
 /* ---- overlaps.c, rollouts.c, types.c and silos.c ---- */
 
 void problems_of_rollouts(struct problems *problems);
@@ -145,7 +155,8 @@ void problems_of_rollouts(struct problems *problems);
 void problems_of_overlaps(struct problems *problems);
 void problems_of_contracts(struct problems *problems);
 
-/* Finds the problems of actor types, of their callers and of their homes. */
+/* Finds the problems of actor types, of their callers and of their homes. It marks the missed silos, so call it
+ * before problems_of_silos. */
 void problems_of_types(struct problems *problems);
 
 /* Finds the problems of silos, of their zones and of their expiry. */

@@ -47,6 +47,7 @@ void remedies_deinit(struct remedies *remedies)
 {
     table_deinit(&remedies->unwanted);
     table_deinit(&remedies->originals);
+    table_deinit(&remedies->missed);
 }
 
 static bool is_service_marked(const struct problems *problems, const struct table *marks,

@@ -70,6 +70,13 @@ static const struct silo_problem STUCK = {
     "the drain of silo",
     "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay",
     remedies_may_cancel_drain};
+static const struct silo_problem STUCK_AND_MISSED = {
+    PROBLEM_KIND_DRAIN_STUCK,
+    SEVERITY_WARNING,
+    "drain cancel",
+    "the drain of silo",
+    "is stuck (TIMED_OUT), and callers need the silo: start another one, or cancel the drain",
+    remedies_may_cancel_drain};
 static const struct silo_problem DRAINED = {
     PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo", "is drained and empty: you may stop its process", NULL};
 static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS,
@@ -98,12 +105,15 @@ static void add_for_silo(struct problems *problems, const struct silo_problem *r
                  row->after);
 }
 
+/* If callers miss the silo, the problem of its type says so, and nobody is advised to stop it. */
 static void find_drain(struct problems *problems, const struct mirror_silo *silo)
 {
     const struct mirror_drain drain = mirror_drain(problems->mirror, silo->id);
+    const bool is_missed = problems_is_marked(&problems->remedies.missed, silo);
+
     if (drain_is_stuck(&drain, silo)) {
-        add_for_silo(problems, &STUCK, silo);
-    } else if (drain.phase == DRAIN_PHASE_EMPTY && drain.incarnation == silo->incarnation) {
+        add_for_silo(problems, is_missed ? &STUCK_AND_MISSED : &STUCK, silo);
+    } else if (drain.phase == DRAIN_PHASE_EMPTY && drain.incarnation == silo->incarnation && !is_missed) {
         add_for_silo(problems, &DRAINED, silo);
     } else if (mirror_drain_pins(problems->mirror, silo) == DRAIN_PINS_AWAITED) {
         add_for_silo(problems, &AWAITS_USERS, silo);

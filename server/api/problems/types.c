@@ -1,4 +1,4 @@
-/* The problems of actor types: no silo takes their actors, silos disagree on their contract, their callers get no silo,
+/* The problems of actor types: their silos have ended, silos disagree on their contract, their callers get no silo,
  * or their slots cannot move. */
 #include <inttypes.h>
 
@@ -20,48 +20,53 @@ static struct problem begin_problem(enum proto_problem_kind kind, enum proto_sev
 
 /* ---- types without silos ---- */
 
-/* The living silos of a type that takes no actors. */
-struct closed_silos {
-    struct problems *problems;
-    struct problem_silos all;
-    const struct mirror_silo *kept_back; /* one that is cordoned or staged, and may get calls; NULL: none */
-};
-
-static void collect_closed_silo(void *data, const struct mirror_silo *silo)
-{
-    struct closed_silos *closed = data;
-    problem_silos_add(&closed->all, silo);
-
-    const bool is_kept_back = silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_STAGED;
-    if (closed->kept_back == NULL && is_kept_back && remedies_may_offer(closed->problems, silo)) {
-        closed->kept_back = silo;
-    }
-}
-
-static void report_closed_type(struct problems *problems, qvt_slice actor_type)
-{
-    struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
-    struct closed_silos closed = {.problems = problems};
-    mirror_visit_type_silos(problems->mirror, actor_type, collect_closed_silo, &closed);
-    problem.silos = closed.all;
-    if (closed.kept_back != NULL) {
-        problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back->id}};
-    }
-
-    problems_add(problems, &problem,
-                 "no silo takes new actors of \"%s\": start one with this type, uncordon one, or cancel its drain",
-                 UTF8_SHORT(actor_type));
-}
-
 /* If nobody has asked for a type, and its silos ended more than an hour ago, it was probably retired. */
-static void report_lost_type(struct problems *problems, struct demand *demand, qvt_slice actor_type)
+static enum proto_severity judge_lost_type(struct problems *problems, struct demand *demand, qvt_slice actor_type)
 {
     const bool is_missed = cut_off_find_caller(problems->mirror, demand, actor_type) != NULL ||
                            problems_is_recent(problems, mirror_version_died_us(problems->mirror, actor_type, NULL));
+    return is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE;
+}
+
+/* A caller of the retired type that the tracker still hears from, or NULL. A proxy asks only when its silos change, so
+ * idle callers count too. */
+static const struct demand_caller *find_remaining_caller(const struct mirror *mirror, struct demand *demand,
+                                                         qvt_slice actor_type)
+{
+    const int64_t now_us = demand_now_us(demand);
+    const int64_t since_us = versions_troubles_since_us(mirror, actor_type, now_us);
+    const struct demand_type *asked = demand_about(demand, actor_type);
+
+    for (size_t i = 0; i < asked->count; i++) {
+        for (const struct demand_caller *caller = asked->list[i]->callers; caller != NULL; caller = caller->next) {
+            if (demand_heard_us(caller) > since_us && query_caller_counts(mirror, caller, now_us)) {
+                return caller;
+            }
+        }
+    }
+    return NULL;
+}
+
+static void report_lost_type(struct problems *problems, struct demand *demand, qvt_slice actor_type)
+{
     const struct problem problem =
-        begin_problem(PROBLEM_KIND_TYPE_LOST, is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE, "versions", actor_type);
-    problems_add(problems, &problem, "no living silo has \"%s\": start one, unless you have retired the type",
-                 UTF8_SHORT(actor_type));
+        begin_problem(PROBLEM_KIND_TYPE_LOST, judge_lost_type(problems, demand, actor_type), "versions", actor_type);
+
+    /* In an older format of the store, no service has a record, although nobody has deleted it. */
+    const bool keeps_services = replica_format(problems->cluster->replica) >= RECORD_FORMAT_SERVICES;
+    if (!keeps_services || mirror_type_retired_us(problems->mirror, actor_type) == 0) {
+        problems_add(problems, &problem, "no living silo has \"%s\": start one, unless you have retired the type",
+                     UTF8_SHORT(actor_type));
+        return;
+    }
+
+    const struct demand_caller *caller = find_remaining_caller(problems->mirror, demand, actor_type);
+    if (caller != NULL) {
+        problems_add(problems, &problem,
+                     "no living silo has \"%s\", and its service was deleted, but %s still asks for it: stop that "
+                     "caller, or release the service again",
+                     UTF8_SHORT(actor_type), UTF8_SHORT(problems_name_caller(caller)));
+    }
 }
 
 /* ---- contracts ---- */
@@ -173,8 +178,7 @@ static void report_unserved_callers(struct problems *problems, struct demand *de
     problems_add(problems, &problem,
                  "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s)%s: start silos that can serve them, or "
                  "change the policy",
-                 count, count == 1 ? "caller gets" : "callers get",
-                 troubles->last->who.name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->who.name),
+                 count, count == 1 ? "caller gets" : "callers get", UTF8_SHORT(problems_name_caller(troubles->last)),
                  UTF8_SHORT(query->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
                  versions_reason_name(troubles->last_reason), living);
 }
@@ -318,8 +322,8 @@ void problems_of_types(struct problems *problems)
         const struct build_silos silos = mirror_type_silos(problems->mirror, actor_type);
         if (silos.running == 0) {
             report_lost_type(problems, demand, actor_type);
-        } else if (silos.offered == 0) {
-            report_closed_type(problems, actor_type);
+        } else if (silos.offered < silos.running) {
+            problems_of_closed_silos(problems, actor_type);
         }
     }
 

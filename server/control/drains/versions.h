@@ -59,10 +59,21 @@ int versions_compare(const struct version *a, const struct version *b);
 /* "UNKNOWN_TYPE". Static. */
 const char *versions_reason_name(enum proto_empty_reason reason);
 
+typedef void (*unserved_visitor)(void *data, const struct demand_caller *caller, enum proto_empty_reason reason);
+
+/* Visits each caller of the type that counts and would get no silo now, even an idle one. The list of `versions` is not
+ * used. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status versions_visit_unserved(const struct versions *versions, qvt_slice actor_type,
+                                                  unserved_visitor visit, void *data);
+
+/* A caller without a silo is a trouble only if it has asked after this time: in the last minute, and after the type was
+ * retired (mirror_type_retired_us). Both times are of the wall clock. */
+int64_t versions_troubles_since_us(const struct mirror *mirror, qvt_slice actor_type, int64_t wall_us);
+
 /* What the callers of a cluster have trouble with. */
 struct caller_troubles {
-    /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each
-     * query. */
+    /* By reason: callers that asked since versions_troubles_since_us and would get no silo now. A caller counts once
+     * for each query. */
     uint32_t unserved[EMPTY_REASON_ARRAY_SIZE];
     /* The unserved caller that asked last, or NULL. Borrowed from the demand. */
     const struct demand_caller *last;

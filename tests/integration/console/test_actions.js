@@ -254,7 +254,10 @@ scenes({
     await inspect(page, 'drains');
     tracker.run(await act(page, 'Cancel drain of orders-1'));
     await seeNo(page.locator('td'), 'orders-1');
-    await until(async () => await tracker.heartbeat('billing-1', { empty: true }) && page.getByText('You may stop its process').isVisible());
+    await until(async () => await tracker.heartbeat('billing-1', { empty: true }) && page.getByText('Callers may still need it').isVisible());
+    const { actorTypeVersions } = (await tracker.call('GET', 'silos/billing-1')).silo;
+    await tracker.register('billing-9', {}, { actorTypeVersions });
+    await see(page, 'You may stop its process');
     await follow(page, 'billing-1');
     await act(page, 'Unregister billing-1');
     await see(page, 'an operator unregistered it');

@@ -149,6 +149,65 @@ class Silos(AdviceCase):
         self.follow_status("REJECTED_BUILD_RUNS")
 
 
+class LastSilo(AdviceCase):
+    def setUp(self):
+        super().setUp()
+        self.server = self.serve("--cache-ttl=100ms")
+        self.build("v1", "a")
+        self.keep_alive("a", empty=True)
+
+    def drain(self, flags=""):
+        self.do(f"silo drain a {flags}")
+        harness.until(lambda: self.ok("GET", "silos/a/drain")["drain"]["phase"] == "DRAIN_PHASE_EMPTY")
+
+    def expect_way_back(self, *silo_ids):
+        self.assertEqual({None}, set(self.caller.next_picks()))
+        self.assertNotIn("stop its process", self.do("status"))
+        self.follow_to_end("TYPE_CLOSED", cost="checkout gets no silo")
+        harness.until(lambda: set(silo_ids) == set(self.caller.next_picks()))
+        self.assertEqual([], self.kinds())
+
+    def test_the_way_back_ends_the_drain_and_an_earlier_cordon(self):
+        self.call()
+        self.do("silo cordon a")
+        self.drain()
+        self.expect_way_back("a")
+
+    def test_only_silos_that_serve_the_caller_come_back(self):
+        self.silo("other-1", "2.0.0")
+        self.silo("other-2", "2.0.0")
+        self.call()
+        self.drain("--wait --force")
+        self.do("silo drain other-1")
+        self.assertEqual(["a"], self.problem("TYPE_CLOSED", "warning")["siloIds"])
+        self.expect_way_back("a")
+
+    def test_a_stuck_drain(self):
+        self.silo("cart", types=["Cart"])
+        self.call(actor_type="Cart")
+        self.ok("POST", "silos/cart/drain", {"timeout": "0.001s"})
+        self.problem("DRAIN_STUCK", "warning")
+        self.expect_way_back("cart")
+
+    def test_the_operator_decides_whether_a_faulty_silo_comes_back(self):
+        self.call()
+        self.drain("--end-pins")
+        self.assertNotIn("SILO_DRAINED", self.kinds())
+
+        problem = self.problem("TYPE_CLOSED", "critical")
+        self.assertNotIn("command", problem)
+        self.paste_all(re.findall("`(.*?)`", problem["text"]), may_lose_calls=True)
+        self.assertEqual({"a"}, set(self.caller.next_picks()))
+
+    def test_a_silo_that_nobody_else_calls_may_stop(self):
+        self.do("find Order --version 1.0.0 --caller a")
+        self.do("find Order --version 1.0.0")
+        self.output_of("find Order --version 9.0.0 --caller early")
+        self.drain()
+        self.assertIn("you may stop its process", self.do("status"))
+        self.assertNotIn("to end it", self.do("status"))
+
+
 class Silence(AdviceCase):
     def test_silo_suspect(self):
         self.server = self.serve("--suspect-after=1", long_leases=False)

@@ -180,6 +180,41 @@ class Rollouts(ProblemsCase):
         self.end("BUILD_HELD", "warning")
 
 
+class DeletedService(ProblemsCase):
+    def setUp(self):
+        super().setUp()
+        self.silo("a", service="orders", buildId="v1")
+
+    def find(self, who):
+        self.ok("GET", f"actor-types/Order/compatible-silos?version=1.0.0&{who}")
+
+    def test_it_is_a_problem_only_while_somebody_calls_it(self):
+        self.find("caller=ended")
+        self.ok("DELETE", "silos/a")
+        self.problem("TYPE_LOST", "critical")
+
+        self.ok("DELETE", "services/orders")
+        self.find("look=true")
+        self.assertEqual([], self.kinds())
+
+        self.find("caller=checkout")
+        self.assertIn("checkout still asks", self.problem("TYPE_LOST", "critical")["text"])
+        self.assertIn("1 caller gets", self.problem("CALLERS_UNSERVED", "critical")["text"])
+
+    def test_it_does_not_hide_the_outage_of_another_service(self):
+        self.silo("b", service="Orders", buildId="v1")
+        for path in ("silos/a", "silos/b", "services/Orders"):
+            self.ok("DELETE", path)
+        self.problem("TYPE_LOST", "critical")
+
+    def test_it_does_not_hide_the_outage_of_later_silos_without_a_service(self):
+        self.ok("DELETE", "silos/a")
+        self.ok("DELETE", "services/orders")
+        self.silo("b")
+        self.ok("DELETE", "silos/b")
+        self.problem("TYPE_LOST", "critical")
+
+
 class Silos(ProblemsCase):
     def test_silos_types_and_zones(self):
         self.silo("a", zoneId="east")
