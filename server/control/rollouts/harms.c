@@ -6,10 +6,10 @@
 #include "server/control/rollouts/harms.h"
 
 #include <stdarg.h>
-#include <strings.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "server/mirror/rollouts/overlaps.h"
 #include "server/mirror/rollouts/owner.h"
 #include "server/propose/rollouts/preview.h"
 
@@ -288,11 +288,6 @@ qvt_status harms_of_changes(struct harms *harms, struct needs *needs, const stru
 
 /* ---- the name of a new service ---- */
 
-static bool is_similar(qvt_slice one, qvt_slice other)
-{
-    return one.len == other.len && strncasecmp((const char *)one.data, (const char *)other.data, one.len) == 0;
-}
-
 static bool service_runs(const struct mirror *mirror, qvt_slice name)
 {
     return mirror_family_silo(mirror, name, 0, NULL) != NULL;
@@ -302,7 +297,7 @@ static bool service_runs(const struct mirror *mirror, qvt_slice name)
 static qvt_status find_similar_service(const struct mirror_service **out, const struct mirror *mirror, qvt_slice name)
 {
     *out = mirror_service_after(mirror, qvt_slice_text(""));
-    while (*out != NULL && !(is_similar((*out)->name, name) && service_runs(mirror, (*out)->name))) {
+    while (*out != NULL && !(service_name_resembles((*out)->name, name) && service_runs(mirror, (*out)->name))) {
         *out = mirror_service_after(mirror, (*out)->name);
     }
 
@@ -310,7 +305,7 @@ static qvt_status find_similar_service(const struct mirror_service **out, const 
     qvt_status status = QVT_OK;
     qvt_slice actor_type;
     for (size_t cursor = 0; *out == NULL && status == QVT_OK && mirror_next_type(mirror, &cursor, &actor_type);) {
-        if (is_similar(actor_type, name)) {
+        if (service_name_resembles(actor_type, name)) {
             status = type_offers_read(&offers, mirror, actor_type);
             *out = find_service(&offers);
         }

@@ -1,10 +1,17 @@
 #include "server/mirror/rollouts/overlaps.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
+#include "rules/placement_request.h"
+#include "server/mirror/rollouts/type_offers.h"
 #include "server/mirror/state.h"
 #include "server/record/message_time.h"
 #include "server/record/silo_view.h"
+
+/* A service with another version is compared only with so many of the type's oldest services, because hundreds of
+ * services may have a common type. */
+#define ORIGINALS_MAX 8u
 
 static int compare_ages(const struct mirror_service *a, const struct mirror_service *b)
 {
@@ -21,12 +28,77 @@ bool service_is_older(const struct mirror_service *service, const struct mirror_
     return compare_ages(service, other) < 0;
 }
 
-/* ---- the overlaps of one type ---- */
+bool service_name_resembles(qvt_slice name, qvt_slice other)
+{
+    return name.len == other.len && strncasecmp((const char *)name.data, (const char *)other.data, name.len) == 0;
+}
+
+/* ---- two services ---- */
 
 static int compare_versions(const struct service_offer *a, const struct service_offer *b)
 {
     return semver_compare(&a->silos->version->semver, &b->silos->version->semver);
 }
+
+static bool has_all_types(const struct mirror *mirror, const struct service_offer *offer,
+                          const struct service_offer *of_other)
+{
+    const struct mirror_silo *silo = &offer->silos->set->members[0]->view;
+    const struct version_set *other = of_other->silos->set;
+
+    for (const struct set_type *entry = other->types; entry < other->types + other->type_count; entry++) {
+        if (mirror_silo_semver(mirror, silo, qvt_slice_make(entry->type->name, entry->type->name_len)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool overlap_is_whole(const struct mirror *mirror, const struct service_overlap *overlap)
+{
+    return overlap->original.silos->set->silos.healthy > 0 &&
+           has_all_types(mirror, &overlap->original, &overlap->later);
+}
+
+/* A release warns of the same names. */
+static bool looks_mistyped(const struct service_overlap *overlap)
+{
+    const qvt_slice name = overlap->later.service->name;
+    return service_name_resembles(name, overlap->original.service->name) ||
+           service_name_resembles(name, overlap->actor_type);
+}
+
+/* Whether the policy lets the later service serve a caller that asks for the original's version. */
+static bool takes_callers(const struct mirror *mirror, const struct service_overlap *overlap)
+{
+    struct type_offers offers = {.count = 0};
+    (void)mirror_policy_for(mirror, overlap->actor_type, &offers.rules);
+
+    const struct type_set *later = overlap->later.silos;
+    const struct type_offer offer = {.candidate = {.version = &later->version->semver,
+                                                   .build = set_build(mirror, later->set),
+                                                   .status = SILO_STATUS_ACTIVE}};
+    const struct placement_request request = {.actor_type = overlap->actor_type, .version = overlap->original.version};
+    struct parsed_query asked;
+    return placement_request_read(&asked, &request, &offers.rules, NULL, NULL) == QVT_OK &&
+           type_offer_serves(&offers, &offer, &asked.query);
+}
+
+bool overlap_has_like_types(const struct mirror *mirror, const struct service_overlap *overlap)
+{
+    return has_all_types(mirror, &overlap->original, &overlap->later) ||
+           has_all_types(mirror, &overlap->later, &overlap->original);
+}
+
+bool overlap_is_evident(const struct mirror *mirror, const struct service_overlap *overlap)
+{
+    if (compare_versions(&overlap->original, &overlap->later) == 0 || looks_mistyped(overlap)) {
+        return true;
+    }
+    return takes_callers(mirror, overlap) && overlap_has_like_types(mirror, overlap);
+}
+
+/* ---- the overlaps of one type ---- */
 
 static int compare_offers(const void *left, const void *right)
 {
@@ -36,6 +108,13 @@ static int compare_offers(const void *left, const void *right)
     if (order != 0) {
         return order;
     }
+    return compare_ages(a->service, b->service);
+}
+
+static int compare_ages_of_offers(const void *left, const void *right)
+{
+    const struct service_offer *a = left;
+    const struct service_offer *b = right;
     return compare_ages(a->service, b->service);
 }
 
@@ -50,7 +129,7 @@ static size_t list_offers(struct service_offer *out, const struct mirror *mirror
 
         const struct placement_build *build = mirror_silo_build(mirror, &silos->set->members[0]->view);
         if (build != NULL && placement_build_is_current(build)) {
-            out[count++] = (struct service_offer){build_service(build), silos};
+            out[count++] = (struct service_offer){build_service(build), silos->version->shown.text, silos};
         }
     }
     return count;
@@ -68,34 +147,27 @@ qvt_status mirror_visit_overlaps(const struct mirror *mirror, qvt_slice actor_ty
         return QVT_NO_MEMORY;
     }
     const size_t count = list_offers(offers, mirror, type);
-    qsort(offers, count, sizeof *offers, compare_offers);
 
+    qsort(offers, count, sizeof *offers, compare_offers);
     for (size_t oldest = 0, i = 1; i < count; i++) {
         if (compare_versions(&offers[oldest], &offers[i]) != 0) {
             oldest = i;
         } else if (offers[i].service != offers[oldest].service) {
-            const qvt_slice version = offers[i].silos->version->shown.text;
-            visit(data, &(struct service_overlap){actor_type, version, offers[oldest], offers[i]});
+            visit(data, &(struct service_overlap){actor_type, offers[oldest], offers[i]});
+        }
+    }
+
+    qsort(offers, count, sizeof *offers, compare_ages_of_offers);
+    for (size_t i = 1; i < count; i++) {
+        for (size_t older = 0; older < i && older < ORIGINALS_MAX; older++) {
+            if (offers[older].service != offers[i].service && compare_versions(&offers[older], &offers[i]) != 0) {
+                visit(data, &(struct service_overlap){actor_type, offers[older], offers[i]});
+            }
         }
     }
 
     free(offers);
     return QVT_OK;
-}
-
-bool overlap_is_whole(const struct mirror *mirror, const struct service_overlap *overlap)
-{
-    const struct version_set *original = overlap->original.silos->set;
-    const struct version_set *later = overlap->later.silos->set;
-
-    for (const struct set_type *offer = later->types; offer < later->types + later->type_count; offer++) {
-        const qvt_slice name = qvt_slice_make(offer->type->name, offer->type->name_len);
-        const struct semver *version = mirror_silo_semver(mirror, &original->members[0]->view, name);
-        if (version == NULL || semver_compare(version, &offer->version->semver) != 0) {
-            return false;
-        }
-    }
-    return original->silos.healthy > 0;
 }
 
 /* ---- the original of one service ---- */
@@ -109,12 +181,12 @@ struct original_search {
 static void keep_original(void *data, const struct service_overlap *overlap)
 {
     struct original_search *search = data;
-    if (qvt_slice_equal(overlap->later.service->name, search->service) && overlap_is_whole(search->mirror, overlap)) {
+    if (qvt_slice_equal(overlap->later.service->name, search->service) && overlap_is_evident(search->mirror, overlap) &&
+        overlap_is_whole(search->mirror, overlap)) {
         search->found = overlap->original.service;
     }
 }
 
-/* An original has all types of the service, so the first type is enough to find it. */
 const struct mirror_service *mirror_find_original(const struct mirror *mirror, qvt_slice service)
 {
     const struct mirror_silo *silo = mirror_family_silo(mirror, service, 0, NULL);
@@ -124,9 +196,10 @@ const struct mirror_service *mirror_find_original(const struct mirror *mirror, q
 
     struct original_search search = {.mirror = mirror, .service = service};
     qvt_slice versions = silo->versions, actor_type;
-    if (!silo_view_next_type(&versions, &actor_type) ||
-        mirror_visit_overlaps(mirror, actor_type, keep_original, &search) != QVT_OK) {
-        return NULL;
+    while (search.found == NULL && silo_view_next_type(&versions, &actor_type)) {
+        if (mirror_visit_overlaps(mirror, actor_type, keep_original, &search) != QVT_OK) {
+            return NULL;
+        }
     }
     return search.found;
 }

@@ -424,16 +424,17 @@ class Versions(AdviceCase):
 class SecondService(AdviceCase):
     def setUp(self):
         super().setUp()
+        self.server = self.serve("--cache-ttl=100ms")
         self.build("v1")
 
-    def remove(self, *silo_ids):
+    def remove(self, *silo_ids, service="Orders"):
         stop_silos = self.keep_alive(*silo_ids, empty=True)
         self.follow_status("SERVICES_OVERLAP")
         self.assertEqual({"v1"}, set(self.caller.next_picks()))
 
         stop_silos()
         self.paste_all([f"qvtctl silo unregister {silo_id} --cluster blue" for silo_id in silo_ids])
-        self.paste_all(["qvtctl service delete Orders --cluster blue"])
+        self.paste_all([f"qvtctl service delete {service} --cluster blue"])
         self.assertEqual(([], 0), (self.kinds(), self.caller.lost))
 
     def test_services_overlap(self):
@@ -465,8 +466,48 @@ class SecondService(AdviceCase):
         self.call()
         self.follow_status("SERVICES_OVERLAP")
 
-    def test_services_with_different_versions_are_no_problem(self):
+    def test_a_newer_version_that_the_policy_gives_the_callers(self):
+        self.build("v2", service="ordres", version="1.1.0")
+        for mode, has_notice in dict(strict=False, patch=False, minor=True, major=True, backward=True).items():
+            self.do(f"policy set --mode {mode}")
+            self.assertEqual(has_notice, "SERVICES_OVERLAP" in self.kinds(), mode)
+
+        self.call()
+        self.do("find Order --version 1.1.0 --caller v2")
+        self.assertIn("mistake", self.output_of("rollout rollback ordres"))
+        self.remove("v2", service="ordres")
+
+    def test_a_name_that_a_release_warns_of_has_the_notice_at_any_version(self):
+        self.call()
+        for name in ("Orders", "order"):
+            self.build("v2", service=name, version="2.0.0")
+            self.remove("v2", service=name)
+
+    def test_a_newer_version_that_a_caller_accepts_by_its_own_mode(self):
+        self.build("v2", service="ordres", version="1.1.0")
+        self.call(mode=pb.COMPATIBILITY_MODE_BACKWARD)
+        self.follow_status("SERVICES_OVERLAP")
+
+    def test_a_newer_version_stays_while_a_caller_needs_it(self):
+        self.build("v2", service="Orders", version="1.1.0")
+        self.call(version="1.1.0")
+        self.assertNotIn("command", self.problem("SERVICES_OVERLAP", "notice"))
+
+        self.do("silo drain v2")
+        self.follow_to_end("TYPE_CLOSED", cost="gets no silo")
+
+    def test_a_service_for_a_breaking_version_is_no_problem(self):
+        self.do("policy set --mode backward")
         self.build("v2", service="orders-2", version="2.0.0")
+        for flags in ("--version 1.0.0 --caller old", "--version 2.0.0 --caller new", ""):
+            self.do(f"find Order {flags}")
+        self.assertEqual([], self.kinds())
+        self.assertIn("BLOCKED", self.output_of("silo can-stop v2"))
+
+    def test_different_programs_with_a_common_type_are_no_problem(self):
+        self.do("policy set --mode backward")
+        self.build("m1", service="mail", types=["Mail", "Health"])
+        self.build("c1", service="carts", types=["Cart", "Health"], version="1.1.0")
         self.assertEqual([], self.kinds())
 
 
