@@ -232,29 +232,44 @@ static void add_problems(struct table *table, const Quark__Version__V1__GetClust
     }
 }
 
-static enum exit_code show_status(const void *message)
+static void add_all_problems(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
-    const Quark__Version__V1__GetClusterStatusResponse *answer = message;
-    struct table table = TABLE_INIT(2);
-    add_position(&table, answer->position);
-    add_age(&table, answer->age);
+    for (size_t i = 0; i < answer->n_problem_counts; i++) {
+        add_problems(table, answer, answer->problem_counts[i]);
+    }
+
+    /* An older tracker has only warnings. Those of a newer one are among its problems. */
+    show_add_warnings(table, answer->warnings, answer->n_problem_counts == 0 ? answer->n_warnings : 0);
+}
+
+static void add_cluster_facts(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
+{
+    add_position(table, answer->position);
+    add_age(table, answer->age);
 
     for (size_t i = 0; i < answer->n_silos; i++) {
         char room[12];
-        table_add_format(&table, "silos %s", show_silo_status((int)answer->silos[i]->status, room));
-        table_add_format(&table, "%u", (unsigned)answer->silos[i]->silos);
+        table_add_format(table, "silos %s", show_silo_status((int)answer->silos[i]->status, room));
+        table_add_format(table, "%u", (unsigned)answer->silos[i]->silos);
     }
-    add_count(&table, "suspect", answer->suspect_silos, STYLE_WARNING);
-    add_count(&table, "unhealthy", answer->unhealthy_silos, STYLE_WARNING);
-    add_count(&table, "actor types", answer->actor_types, STYLE_PLAIN);
-    add_count(&table, "policies", answer->policies, STYLE_PLAIN);
-    add_expiry(&table, answer);
+    add_count(table, "suspect", answer->suspect_silos, STYLE_WARNING);
+    add_count(table, "unhealthy", answer->unhealthy_silos, STYLE_WARNING);
+    add_count(table, "actor types", answer->actor_types, STYLE_PLAIN);
+    add_count(table, "policies", answer->policies, STYLE_PLAIN);
+    add_expiry(table, answer);
+}
 
-    for (size_t i = 0; i < answer->n_problem_counts; i++) {
-        add_problems(&table, answer, answer->problem_counts[i]);
+/* A person reads the problems first. In a pipe they come last, because scripts may rely on the order of the rows. */
+static enum exit_code show_status(const void *message)
+{
+    struct table table = TABLE_INIT(2);
+    if (output_is_terminal()) {
+        add_all_problems(&table, message);
+        add_cluster_facts(&table, message);
+    } else {
+        add_cluster_facts(&table, message);
+        add_all_problems(&table, message);
     }
-    /* An older tracker has only warnings. Those of a newer one are among its problems. */
-    show_add_warnings(&table, answer->warnings, answer->n_problem_counts == 0 ? answer->n_warnings : 0);
     return table_show(&table);
 }
 

@@ -100,6 +100,11 @@ class Lists(QvtctlTestCase):
             self.assertRegex(shown, r"web-1 .* a1 +PROVEN .*\nweb-2 .* a1 +REJECTED ")
         self.assertNotIn("REJECTED", self.run_ok("silo", "list"))
 
+    def test_the_status_begins_with_its_problems_only_on_a_terminal(self):
+        self.run_ok("silo", "cordon", "s9")
+        self.assertRegex(self.on_terminal(200, "status"), r"(?s)\Anotice .*\nto end it .*\nstore .*\nexpiry ")
+        self.assertRegex(self.run_ok("status"), r"(?s)\Astore .*\nexpiry .*\nnotice ")
+
     def test_lines_fit_the_terminal_and_show_what_was_cut(self):
         self.run_ok("silo", "register", "long", "--address", "10.0.0.1:7", "--type", f"{'Long' * 40}=1.0.0", "--type", "漢字=1.0.0")
         for columns in (80, 100, 120):
