@@ -2,7 +2,7 @@
 import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
 import { services, versionOf } from './builds.js';
-import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, silos, typeState, versions, versionsByType } from './cluster.js';
+import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
 import { h } from './dom.js';
 import { crashesOf } from './findings.js';
 import { byName, count, groupBy, HOUR_MS, isWithin, number, versionKey, words } from './format.js';
@@ -27,6 +27,9 @@ const entriesByType = derived(() => groupBy((versions().value ?? []).filter(entr
 const callersOf = type => (entriesByType().get(type) ?? []).flatMap(entry => entry.callers.map(caller => ({ ...caller, entry })))
   .sort((a, b) => Number(!a.unserved) - Number(!b.unserved) || Number(b.finds ?? 0) - Number(a.finds ?? 0));
 
+/** If only people have looked for a version, its entry is not unserved. @param {string} type */
+const unservedOf = type => callersOf(type).filter(caller => caller.unserved && caller.entry.unserved);
+
 /** @param {string} type */
 const offeredVersions = type => (versionsByType().get(type) ?? []).filter(one => one.silos);
 
@@ -35,7 +38,7 @@ const servicesOf = type => services().filter(service => service.types.includes(t
 
 /** @param {string} type */
 function unservedNotice(type) {
-  const unserved = callersOf(type).filter(caller => caller.unserved);
+  const unserved = unservedOf(type);
   const { policy } = askPolicy(type).value ?? {};
   const offered = livingVersions(type);
   return unserved.length > 0 && h('div.notice.bad.headline', {}, h('h2', {}, `${count(unserved.length, 'caller gets', 'callers get')} no silo`),
@@ -60,10 +63,17 @@ function versionsCard(type) {
     floor !== undefined && note(`Every silo must be able to read the state schema ${floor}.`));
 }
 
+/** The tracker does not judge the finds of a silo that has ended. @param {string} name @param {string} [unserved] */
+function resultOf(name, unserved) {
+  if (unserved) return badge('gets no silo');
+  const silo = siloNamed(name);
+  return silo && !isAlive(silo) ? 'has ended' : 'gets a silo';
+}
+
 /** @param {string} type */
 const callersCard = type => card('Callers in the last 10 minutes', table('Callers', ['Caller', 'Asks for', 'Finds', 'Result'],
   callersOf(type).map(({ name = 'unnamed', entry, finds, unserved }) => [
-    name, entry.version ? versionChip(type, entry.version) : askedFor(entry), number(finds), unserved ? badge('gets no silo') : 'gets a silo']),
+    name, entry.version ? versionChip(type, entry.version) : askedFor(entry), number(finds), resultOf(name, unserved)]),
   'Nobody has asked for this type.', FEW));
 
 /** @param {string} type */
@@ -108,7 +118,7 @@ export function typeView() {
 /** @param {string} type */
 function summaryCells(type) {
   const callers = callersOf(type);
-  const unserved = callers.filter(caller => caller.unserved).length;
+  const unserved = unservedOf(type).length;
   const rollout = lastRollout(type);
   return [row(typeLink(type), homedTypes().includes(type) && badge('has homes')), row(servicesOf(type)),
     row(offeredVersions(type).reverse().map(one => versionChip(type, one.version)), rollout && isOpen(rollout) && badge(`rollout ${words(rollout.state)}`)),

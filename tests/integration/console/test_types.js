@@ -85,6 +85,17 @@ scenes({
     await see(row(page, 'Max load 2'), 'built in');
   },
 
+  async 'finds of people and of ended silos show their result, and raise no alarm'({ start, open }) {
+    const tracker = await start();
+    for (const id of ['mail-1', 'mail-2']) await tracker.register(id, { Mail: '1.0.0' });
+    for (const who of ['caller=ann&look=true', 'caller=mail-2']) await tracker.call('GET', `actor-types/Mail/compatible-silos?version=9.0.0&${who}`);
+    tracker.run('qvtctl silo unregister mail-2');
+    const page = await open(tracker, '#type?name=Mail');
+    await see(row(page, /^ann/), 'gets no silo');
+    await see(row(page, /^mail-2/), 'has ended');
+    await seeNo(page, 'caller gets no silo');
+  },
+
   async 'a common type joins no services, a new type splits none, and a silo that crashed is named'({ start, open }) {
     const tracker = await start();
     const build = (version, ...types) => Object.fromEntries(['Shared', ...types].map(type => [type, version]));

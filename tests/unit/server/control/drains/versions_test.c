@@ -62,6 +62,8 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
         {"a Order=1.2.0", "web Order 1.0.0 MINOR; web Order 1.0.0 MINOR; app Order 1.0.0",
          "1.2.0 CURRENT 1; 1.0.0 IN_USE 0 app*1! web*2"},
         {"a Cart=1.0.0", "web Order 1.0.0; app Order", "1.0.0 IN_USE 0 web*1!; - any 0 app*1!"},
+        /* so do people who only look */
+        {"a Order=1.0.0", "!ann Order 1.0.0; !bob Order 2.0.0", "2.0.0 IN_USE 0 bob*1!; 1.0.0 CURRENT 1 ann*1"},
         /* a version is spelled as its silos spell it */
         {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1"},
     };
