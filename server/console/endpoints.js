@@ -1,6 +1,7 @@
 // What the guard has seen of a rollout's endpoints, and what it has not seen.
 import { isOpen, progressOf } from './cluster.js';
 import { h } from './dom.js';
+import { failedWords } from './findings.js';
 import { count, number, worded } from './format.js';
 import { badge, note, table } from './parts.js';
 
@@ -14,7 +15,8 @@ export function endpointsOf(rollout) {
 
 /** @param {Rollout} rollout @param {Message<'ComparedEndpoint'>} row @param {Message<'VoteCounts'>} counts */
 const votesCell = (rollout, row, counts = {}) => [count(counts.votes, worded(rollout, 'actor')),
-  BAD_VOTES.map(kind => counts[kind] && [', ', h('strong', {}, `${number(counts[kind])} ${kind}`)]),
+  BAD_VOTES.map(kind => counts[kind] && [', ', h('strong', {},
+    `${number(counts[kind])} ${kind === 'failed' ? failedWords(rollout.decision?.votes) : kind}`)]),
   counts.medianMs && [', ', h('span.muted', {}, `${number(counts.medianMs)} ms${row.firstAnswers ? ' for the first answer' : ''}`)]];
 
 /** @param {Rollout} rollout @param {number} atFirst so many rows */

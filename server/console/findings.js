@@ -6,12 +6,15 @@ import { count, firstFew, number, percent, worded } from './format.js';
 /** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
 export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
 
+/** The counts do not tell requests that hung from failed ones. @param {Message<'EndpointFinding'>} [votes] */
+export const failedWords = votes => votes?.hungEndpoint ? 'hung or failed' : 'failed';
+
 /** @param {Rollout} rollout @param {Message<'Comparison'>} comparison one that speaks against the target */
-function describeCalls(rollout, { actorType, verdict, target, current, slowAboveMs }) {
+function describeCalls(rollout, { actorType, verdict, target, current, slowAboveMs, votes }) {
   const { fault, badCalls } = findingKindOf(verdict) ?? {};
   if (!badCalls) return `${actorType} ${fault} at ${targetOf(rollout, actorType)}.`;
   return `${actorType}: ${shareOf(target, badCalls)} of the ${worded(rollout, 'calls')} to ${targetOf(rollout, actorType)} ${
-    badCalls === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, badCalls)} with the old ${nounOf(rollout)}.`;
+    badCalls === 'slow' ? `took over ${slowAboveMs} ms` : failedWords(votes)}, against ${shareOf(current, badCalls)} with the old ${nounOf(rollout)}.`;
 }
 
 /** @param {Rollout} rollout */

@@ -9,7 +9,7 @@ import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { endpointsOf, endpointsTable, unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
-import { countsVotes, decisionOf, questionOf } from './findings.js';
+import { countsVotes, decisionOf, failedWords, questionOf } from './findings.js';
 import { byName, count, number, percent, sentence, time, worded, words } from './format.js';
 import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
@@ -111,7 +111,7 @@ const total = sums => ({ calls: sums.reduce((all, sum) => all + Number(sum?.ok ?
 
 /** @param {Rollout} rollout @param {ReturnType<typeof total>} sum */
 const callsText = (rollout, { calls, failed }) => worded(rollout,
-  calls > 0 ? `${count(calls, 'call')}, ${percent(10000 * failed / calls)} failed` : 'no calls');
+  calls > 0 ? `${count(calls, 'call')}, ${percent(10000 * failed / calls)} ${failedWords(rollout.decision?.votes)}` : 'no calls');
 
 /** @param {Message<'StepCalls'>[]} all */
 const bothVersions = all => [total(all.map(step => step.current)), total(all.map(step => step.target))];

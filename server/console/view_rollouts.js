@@ -6,7 +6,7 @@ import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
-import { countsVotes, crashesOf, decisionOf, questionOf, shareOf, suspicionsOf } from './findings.js';
+import { countsVotes, crashesOf, decisionOf, failedWords, questionOf, shareOf, suspicionsOf } from './findings.js';
 import { count, duration, firstFew, number, percent, sentence, stepsText, time, worded, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
 import { problems } from './problems.js';
@@ -17,8 +17,9 @@ import { startActions } from './start_rollout.js';
 
 const TYPES_COMPARED = 5; // of a rollout with more types, the list shows only those that do worse
 
-/** @param {Message<'ComparedCalls'>} [calls] */
-const callsText = calls => calls?.calls ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} failed, ${shareOf(calls, 'slow')} slow` : 'no calls';
+/** @param {Message<'ComparedCalls'>} [calls] @param {Message<'EndpointFinding'>} [votes] */
+const callsText = (calls, votes) => calls?.calls
+  ? `${count(calls.calls, 'call')}, ${shareOf(calls, 'failed')} ${failedWords(votes)}, ${shareOf(calls, 'slow')} slow` : 'no calls';
 
 /** @param {{ onBadVersion?: Sent<'BadVersionAction'> }} plan */
 export const ifWorse = plan => plan.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BACK' ? 'the tracker rolls back' : 'the tracker freezes the rollout';
@@ -63,7 +64,7 @@ export function openRollout(rollout) {
       Started: time(rollout.startedAt),
     }),
     table(title, [title, `New ${nounOf(rollout)}`, `Old ${nounOf(rollout)}`, 'Verdict'], comparisons.filter(one => !countsVotes(one)).map(one => [
-      one.actorType, worded(rollout, callsText(one.target)), worded(rollout, callsText(one.current)),
+      one.actorType, worded(rollout, callsText(one.target, one.votes)), worded(rollout, callsText(one.current, one.votes)),
       badge(words(one.verdict) || worded(rollout, 'too few calls'))])),
     h('a', { href: to('rollout', { number: rollout.number }) }, 'Charts, silos and timeline'));
 }

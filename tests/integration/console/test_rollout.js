@@ -47,6 +47,18 @@ scenes({
     await see(page.getByRole('row', { name: 'Tolerate endpoints' }), 'GET /old/*');
   },
 
+  async 'requests that hung are not only called failed'({ start, open }) {
+    const tracker = await start();
+    tracker.run('qvtctl policy set shop --steps 50%:1h,100%:1h');
+    const silos = [];
+    for (const id of ['a1', 'b2']) silos.push({ incarnation: (await tracker.register(id, { shop: '0' }, { service: 'shop', buildId: id })).incarnation });
+    const endpoints = [votes('GET /pay', false, 60), votes('GET /pay', true, 30, 'FAILED', 499)];
+    const page = await open(tracker, '#rollout?number=1');
+    let report = 0;
+    await until(() => tracker.call('POST', 'actor-types/shop/proxies', { proxyId: 1, report: ++report, silos, votedRollout: 1, endpoints })
+      .then(() => card(page, 'Endpoints').getByText('30 hung or failed').isVisible()));
+  },
+
   async 'the page follows a release live, says why it was stopped, and outlasts the tracker'({ start, open, allow }) {
     const store = `sqlite:${temporaryFolder()}/qvt.db`;
     const tracker = await start({ store });
