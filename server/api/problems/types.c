@@ -11,6 +11,9 @@
 #include "server/control/drains/versions.h"
 #include "server/control/rollouts/cut_off.h"
 
+/* libqvt reports at least every 20 s, and the demand rounds that time down to its window. */
+#define NEXT_REPORT_US (INT64_C(20000000) + DEMAND_WINDOW_US)
+
 static struct problem begin_problem(enum proto_problem_kind kind, enum proto_severity severity, const char *details,
                                     qvt_slice actor_type)
 {
@@ -29,7 +32,7 @@ static enum proto_severity judge_lost_type(struct problems *problems, struct dem
 }
 
 /* A caller of the retired type that the tracker still hears from, or NULL. A proxy asks only when its silos change, so
- * idle callers count too. */
+ * idle callers count too. A caller with a cache counts until its next report is overdue. */
 static const struct demand_caller *find_remaining_caller(const struct mirror *mirror, struct demand *demand,
                                                          qvt_slice actor_type)
 {
@@ -39,7 +42,9 @@ static const struct demand_caller *find_remaining_caller(const struct mirror *mi
 
     for (size_t i = 0; i < asked->count; i++) {
         for (const struct demand_caller *caller = asked->list[i]->callers; caller != NULL; caller = caller->next) {
-            if (demand_heard_us(caller) > since_us && query_caller_counts(mirror, caller, now_us)) {
+            const int64_t heard_us = demand_heard_us(caller);
+            const bool may_report = caller->is_periodic && now_us - heard_us < NEXT_REPORT_US;
+            if ((heard_us > since_us || may_report) && query_caller_counts(mirror, caller, now_us)) {
                 return caller;
             }
         }
@@ -63,8 +68,9 @@ static void report_lost_type(struct problems *problems, struct demand *demand, q
     const struct demand_caller *caller = find_remaining_caller(problems->mirror, demand, actor_type);
     if (caller != NULL) {
         problems_add(problems, &problem,
-                     "no living silo has \"%s\", and its service was deleted, but %s still asks for it: stop that "
-                     "caller, or release the service again",
+                     "no living silo has \"%s\", and its service was deleted, but %s has asked for it in the last "
+                     "minute: stop that "
+                     "caller if it still runs, or release the service again",
                      UTF8_SHORT(actor_type), UTF8_SHORT(problems_name_caller(caller)));
     }
 }

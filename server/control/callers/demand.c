@@ -180,6 +180,7 @@ bool demand_record(struct demand *demand, const struct mirror *mirror, const str
         caller->saved_window = 0;
     }
 
+    caller->is_periodic = report->is_periodic;
     if (report->finds > 0) {
         count_finds(caller, report, wall_us);
     } else {

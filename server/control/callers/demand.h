@@ -63,10 +63,11 @@ struct demand_report {
     uint64_t finds;
     bool is_idle;     /* the caller may ask again, even if `finds` is 0 */
     bool lacks_actor; /* the finds had no actor id, and were no picks */
+    bool is_periodic; /* the caller answers its finds from a cache, and reports them only now and then */
 };
 
-/* Someone who asked a query. Read next, who, last_us, asked and lacks_actor; the rest is private. The needs read the
- * first members of all callers, so these share a cache line. */
+/* Someone who asked a query. Read next, who, last_us, asked, lacks_actor and is_periodic; the rest is private. The
+ * needs read the first members of all callers, so these share a cache line. */
 struct demand_caller {
     struct demand_caller *next;
     int64_t window;          /* the newest one in which this tracker counted */
@@ -77,6 +78,7 @@ struct demand_caller {
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct asked_query *asked;
     bool lacks_actor;  /* as in its last report with finds */
+    bool is_periodic;  /* as in its last report to this tracker */
     bool is_in_others; /* the newest values of the others name it */
     uint64_t hash;
     int64_t own_idle_window;           /* as idle_window, for this tracker alone */

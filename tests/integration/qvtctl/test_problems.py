@@ -198,8 +198,18 @@ class DeletedService(ProblemsCase):
         self.assertEqual([], self.kinds())
 
         self.find("caller=checkout")
-        self.assertIn("checkout still asks", self.problem("TYPE_LOST", "critical")["text"])
+        self.assertIn("checkout has asked", self.problem("TYPE_LOST", "critical")["text"])
         self.assertIn("1 caller gets", self.problem("CALLERS_UNSERVED", "critical")["text"])
+
+    def test_a_caller_with_a_cache_counts_between_its_reports(self):
+        count = pb.DemandCount(actor_type="Order", caller="checkout", finds=1)
+        watch = self.server.stub().Watch(iter([pb.WatchRequest(cluster=self.cluster, counts=[count])]))
+        self.addCleanup(watch.cancel)
+        harness.until(lambda: "checkout" in self.paste("qvtctl versions --cluster blue"))
+
+        self.ok("DELETE", "silos/a")
+        self.ok("DELETE", "services/orders")
+        self.problem("TYPE_LOST", "critical")
 
     def test_it_does_not_hide_the_outage_of_another_service(self):
         self.silo("b", service="Orders", buildId="v1")
