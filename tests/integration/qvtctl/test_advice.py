@@ -496,6 +496,16 @@ class SecondService(AdviceCase):
         self.do("silo drain v2")
         self.follow_to_end("TYPE_CLOSED", cost="gets no silo")
 
+    def test_a_newer_version_stays_while_its_callers_may_be_unknown(self):
+        self.server = self.serve(store=f"sqlite:{self.folder}/qvt.sqlite")
+        self.build("v1")
+        self.build("v2", service="Orders", version="1.1.0")
+        self.assertIn("SAFE", self.output_of("silo can-stop v2"))
+
+        self.server.restart()
+        self.assertIn("BLOCKED", self.output_of("silo can-stop v2"))
+        self.assertNotIn("command", self.problem("SERVICES_OVERLAP", "notice"))
+
     def test_a_service_for_a_breaking_version_is_no_problem(self):
         self.do("policy set --mode backward")
         self.build("v2", service="orders-2", version="2.0.0")
