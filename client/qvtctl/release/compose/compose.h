@@ -33,9 +33,9 @@ struct containers {
 struct compose {
     struct release release;
     struct text_list files;
+    struct text_list env_files;
     struct text_list empty_volumes;
     char *project;
-    char *env_file;
 
     struct tool docker;
     struct tool compose;       /* has all profiles */

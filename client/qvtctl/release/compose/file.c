@@ -334,7 +334,9 @@ static void choose_tools(struct compose *self)
         tool_add_flag(plain, "--file", self->files.items[i]);
     }
     tool_add_flag(plain, "--project-name", self->project);
-    tool_add_flag(plain, "--env-file", self->env_file);
+    for (size_t i = 0; i < self->env_files.count; i++) {
+        tool_add_flag(plain, "--env-file", self->env_files.items[i]);
+    }
 
     self->compose = tool_extend(plain, WORDS("--profile", "*"));
 }
