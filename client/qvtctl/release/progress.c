@@ -2,9 +2,6 @@
  * in place of those of its step. `--output wide` prints each change of the wait at once. */
 #include "client/qvtctl/release/progress.h"
 
-#include <inttypes.h>
-
-#include "base/utf8.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -83,9 +80,8 @@ static void print_wait(const struct progress *progress, const struct release *re
     const rollout_answer *answer = release->observed.answer;
     const rollout_message *rollout = answer->rollout;
     const char *status = OWN_ADVICE("rollout status", .arguments = {qvt_slice_text(release->service)});
-    char step[80];
-    (void)utf8_format(step, sizeof step, "rollout %" PRIu64 ", step %" PRIu32 "/%zu", rollout->number,
-                      rollout->step + 1, rollout->n_steps);
+    char step[ROLLOUT_STEP_TEXT_MAX];
+    rollout_describe_step(rollout, step);
 
     if ((int)progress->wait == ROLLOUT_WAIT_FRESH_CALLS) {
         /* The tracker's text has the finding, which the last line would repeat. */

@@ -24,7 +24,8 @@ static void pass_on_warnings_of_silos(const rollout_answer *answer)
 
 static void show_completion(const struct release *release, const rollout_message *rollout)
 {
-    const size_t count = rollout->n_unseen_endpoints, named = min_size(count, UNSEEN_NAMED_MAX);
+    const size_t count = rollout->skipped ? 0 : rollout->n_unseen_endpoints;
+    const size_t named = min_size(count, UNSEEN_NAMED_MAX);
     char unseen[RELEASE_LINE_MAX] = "";
     for (size_t i = 0; i < named; i++) {
         (void)utf8_append(unseen, sizeof unseen, "%s %s", i == 0 ? "; not seen often enough to judge:" : ",",
@@ -47,8 +48,12 @@ static void show_stop(const struct release *release, const rollout_answer *answe
         note = "; it is only undone, so the build may be deployed again";
     }
 
-    release_print(release, "rollout %" PRIu64 " is %s at step %" PRIu32 " of %zu%s", rollout->number, state,
-                  rollout->step + 1, rollout->n_steps, note);
+    char step[ROLLOUT_STEP_TEXT_MAX] = "";
+    if (!rollout->skipped) {
+        (void)utf8_format(step, sizeof step, " at step %" PRIu32 " of %zu", rollout->step + 1, rollout->n_steps);
+    }
+
+    release_print(release, "rollout %" PRIu64 " is %s%s%s", rollout->number, state, step, note);
     rollout_show_evidence(answer);
     (void)fflush(stdout);
 }

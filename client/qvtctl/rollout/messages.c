@@ -1,6 +1,10 @@
 #include "client/qvtctl/rollout/messages.h"
 
+#include <inttypes.h>
+
+#include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "quark/version/v1/version_tracker.fields.h"
 
 const char *build_name(const build_message *build)
 {
@@ -20,6 +24,23 @@ struct rollout_names rollout_names(const rollout_message *rollout, const rollout
                                       build_name(rollout->target_build)};
     }
     return (struct rollout_names){type->actor_type, type->from_version, rollout_target(rollout, type)};
+}
+
+bool rollout_waits_for_extra_silos(const rollout_answer *answer)
+{
+    if (answer == NULL || answer->progress == NULL || answer->rollout->from_build == NULL) {
+        return false;
+    }
+    return (int)answer->progress->wait == ROLLOUT_WAIT_SILOS &&
+           answer->progress->target_silos >= answer->rollout->from_build->silos;
+}
+
+void rollout_describe_step(const rollout_message *rollout, char out[ROLLOUT_STEP_TEXT_MAX])
+{
+    (void)utf8_format(out, ROLLOUT_STEP_TEXT_MAX, "rollout %" PRIu64, rollout->number);
+    if (!rollout->skipped) {
+        (void)utf8_append(out, ROLLOUT_STEP_TEXT_MAX, ", step %" PRIu32 "/%zu", rollout->step + 1, rollout->n_steps);
+    }
 }
 
 bool rollout_version_equals(const char *text, const struct semver *wanted)

@@ -77,6 +77,15 @@ static inline const char *rollout_target(const rollout_message *rollout, const r
     return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
 }
 
+/* Whether the rollout waits for silos, although its target has as many as the old build had. The tracker then has more
+ * to say than at the start of the wait. The answer may be NULL. */
+bool rollout_waits_for_extra_silos(const rollout_answer *answer);
+
+enum { ROLLOUT_STEP_TEXT_MAX = 80 };
+
+/* Writes "rollout 3, step 1/2", or only "rollout 3" if the rollout skips its steps. */
+void rollout_describe_step(const rollout_message *rollout, char out[ROLLOUT_STEP_TEXT_MAX]);
+
 /* Whether a version in a message equals `wanted`. False if the text is no version. */
 bool rollout_version_equals(const char *text, const struct semver *wanted);
 

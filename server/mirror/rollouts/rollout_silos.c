@@ -241,10 +241,12 @@ static void read_sizes(const struct mirror *mirror, const rollout_message *rollo
 {
     const struct mirror_service *service = mirror_service(mirror, qvt_slice_text(rollout->service));
     uint32_t least = UINT32_MAX;
+    int64_t shrinks_after_us = 0;
     if (service != NULL) {
         struct lineup lineup;
         mirror_read_lineup(&lineup, mirror, service->image);
         least = lineup.size;
+        shrinks_after_us = lineup_has_earlier_size(&lineup) ? lineup.gone_after_us : 0;
     }
 
     for (size_t i = 0; service == NULL && i < rollout->n_actor_types; i++) {
@@ -258,6 +260,7 @@ static void read_sizes(const struct mirror *mirror, const rollout_message *rollo
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         if (service != NULL || rollout->actor_types[i]->required) {
             out[i].size = least;
+            out[i].shrinks_after_us = shrinks_after_us;
         }
     }
 }
