@@ -1,5 +1,7 @@
 #include "client/qvtctl/release/checks.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/qvtctl/cli/ask.h"
@@ -122,4 +124,29 @@ void checks_watch_faults(struct release *release, struct check_faults *faults)
         release_print(release, "build %s%s: " CHECK_STATUS_FORMAT, release->build,
                       faults->may_warm_up ? " may still be starting" : "", status);
     }
+}
+
+bool checks_expect_proxy(const struct release *release, const struct check_faults *faults)
+{
+    if (faults->has_proxy) {
+        return true;
+    }
+
+    /* The silos of a web service have one actor type, which has the name of the service. */
+    const struct build_state own = release_find_build(release, release->build);
+    return own.silo_count > 0 && own.silos[0]->n_actor_type_versions == 1 &&
+           strcmp(own.silos[0]->actor_type_versions[0]->key, release->service) == 0;
+}
+
+bool checks_is_web_service(struct release *release)
+{
+    if (release->observed.answer != NULL && release->observed.answer->rollout->proxied) {
+        return true;
+    }
+    if (release->silo_count == 0 && release_list_silos(release) != QVT_OK) {
+        return false;
+    }
+
+    struct check_faults faults;
+    return checks_read_faults(release, &faults) == QVT_OK && checks_expect_proxy(release, &faults);
 }

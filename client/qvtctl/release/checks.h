@@ -32,6 +32,12 @@ QVT_MUST_CHECK qvt_status checks_read_faults(struct release *release, struct che
  * answer, `faults` stays as it is. */
 void checks_watch_faults(struct release *release, struct check_faults *faults);
 
+/* Whether the release's build has a proxy, or has silos like those of a web service. */
+bool checks_expect_proxy(const struct release *release, const struct check_faults *faults);
+
+/* Whether advice for web services applies to the release's build. It may ask the tracker. */
+bool checks_is_web_service(struct release *release);
+
 /* The format of the sentence about a status. */
 #define CHECK_STATUS_FORMAT "a silo answers the proxy's check with %u"
 

@@ -1,6 +1,5 @@
 #include "client/qvtctl/release/first_check.h"
 
-#include <string.h>
 #include <time.h>
 
 #include "client/qvtctl/cli/output/report.h"
@@ -12,17 +11,9 @@ enum {
     ASK_EVERY_NS = 50000000
 };
 
-/* The silos of a web service have one actor type, which has the name of the service. */
-static bool is_web_service(const struct release *release)
-{
-    const struct build_state own = release_find_build(release, release->build);
-    return own.silo_count > 0 && own.silos[0]->n_actor_type_versions == 1 &&
-           strcmp(own.silos[0]->actor_type_versions[0]->key, release->service) == 0;
-}
-
 static bool is_wait_over(const struct release *release, const struct check_faults *faults, int64_t began_ms)
 {
-    if (!faults->has_proxy && !is_web_service(release)) {
+    if (!checks_expect_proxy(release, faults)) {
         return true;
     }
 

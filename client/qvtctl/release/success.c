@@ -5,6 +5,7 @@
 
 #include "base/minmax.h"
 #include "base/utf8.h"
+#include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/endpoint.h"
 #include "rules/guard/finding.h"
@@ -71,7 +72,7 @@ static bool has_skipped_steps(const struct release *release)
     return release->observed.answer != NULL && release->observed.answer->rollout->skipped;
 }
 
-static const char *explain_lack_of_requests(const struct release *release)
+static const char *explain_lack_of_requests(struct release *release)
 {
     if (release->observed.answer != NULL && release->observed.answer->rollout->unreached) {
         return "it is untested, because no known caller could get it during its rollout";
@@ -79,7 +80,17 @@ static const char *explain_lack_of_requests(const struct release *release)
     if (release->trial == NULL && has_skipped_steps(release)) {
         return "that is normal, because its rollout skipped the steps";
     }
-    return trial_describe_absence(release);
+    if (release->trial != NULL || checks_is_web_service(release)) {
+        return trial_describe_absence(release);
+    }
+
+    if (release->observed.answer == NULL) {
+        return "that is normal for a build without a rollout, such as the first one";
+    }
+    if (release->observed.answer->rollout->require_comparison) {
+        return "its steps have ended without a comparison";
+    }
+    return "requireComparison in the policy makes a rollout wait for calls";
 }
 
 static void describe_evidence(struct release *release, char out[SUCCESS_TEXT_MAX])
