@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/lost_pins.h"
 #include "quark/version/v1/upgrade.fields.h"
@@ -37,6 +38,33 @@ bool drains_are_revocable(const struct release *release, const struct build_stat
         }
     }
     return false;
+}
+
+static bool is_drained_by_operator(struct session *session, const silo_message *silo)
+{
+    if (!silo_is_draining(silo)) {
+        return false;
+    }
+
+    const Quark__Version__V1__Drain *drain = drains_get(session, silo);
+    return drain != NULL && drain->_by_release_case != 0 && !drain->by_release && !drain->by_silo;
+}
+
+void drains_warn_of_operators(const struct release *release)
+{
+    if (release->observed.is_rejected) {
+        return;
+    }
+
+    const struct build_state own = release_find_build(release, release->build);
+    for (size_t i = 0; i < own.silo_count; i++) {
+        const char *id = own.silos[i]->silo_id;
+        if (is_drained_by_operator(release->session, own.silos[i])) {
+            report_notice("warning: silo %s is drained, and a release does not replace it while it runs; remove it and "
+                          "release again, or give it calls again with %s",
+                          id, OWN_ADVICE("drain cancel", .arguments = {qvt_slice_text(id)}));
+        }
+    }
 }
 
 static enum outcome cancel_drain(struct release *release, const silo_message *silo)

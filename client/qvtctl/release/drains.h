@@ -33,6 +33,9 @@ enum outcome drains_fail_by_timeout(struct release *release, const char *build, 
 /* Whether a release drains some silo of the build. The tracker cancels that drain if the build gets a rollout. */
 bool drains_are_revocable(const struct release *release, const struct build_state *build);
 
+/* Warns if an operator has drained silos of the release's build. They still run, so no platform replaces them. */
+void drains_warn_of_operators(const struct release *release);
+
 /* Cancels the drains of releases on a standby. An earlier run without --keep may have begun them, and the tracker does
  * not know of that flag. */
 enum outcome drains_cancel_for_standby(struct release *release, const struct build_state *standby);

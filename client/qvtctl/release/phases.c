@@ -13,6 +13,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/abandon.h"
+#include "client/qvtctl/release/drains.h"
 #include "client/qvtctl/release/first_check.h"
 #include "client/qvtctl/release/follow.h"
 #include "client/qvtctl/release/lost_pins.h"
@@ -95,9 +96,13 @@ static enum outcome inspect_service(struct release *release)
 
     /* A build that starts after this moment belongs to a later release. */
     release->old_builds = teardown_new_for_other_builds(release);
+    release->omits_rollout =
+        release->waiter.is_brief && release->observed.is_current && !teardown_is_due_after_rollout(release);
     lost_pins_begin(release);
+
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
                   release->observed.is_current ? ", which is current already" : "");
+    drains_warn_of_operators(release);
     return OUTCOME_OK;
 }
 
@@ -168,6 +173,10 @@ static enum outcome remove_old_builds(struct release *release)
 
     OUTCOME_TRY(stop_and_finish(release, release->old_builds, true));
 
+    if (release->omits_rollout) {
+        success_describe_size(release, success);
+        failures[0] = '\0';
+    }
     report_success(release, success, failures);
     return OUTCOME_OK;
 }

@@ -121,6 +121,7 @@ qvt_status release_poll_once(struct release *release)
 
     const struct build_state own = release_find_build(release, release->build);
     release->has_had_silo |= own.record != NULL;
+    release->omits_rollout &= release->observed.is_current;
     if (!is_first && own.is_target) {
         return QVT_OK;
     }

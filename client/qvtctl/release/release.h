@@ -39,6 +39,8 @@ struct platform {
     const char *stop_name; /* what warnings call `stop` */
     /* Does the rest of the work, after the build has become current, was rolled back, or was abandoned. */
     enum outcome (*finish)(struct release *release, bool is_current);
+    /* After `finish`, writes how large the current build is, as in "5 containers". NULL: the release counts silos. */
+    void (*describe_size)(const struct release *release, char out[RELEASE_LINE_MAX]);
     /* Adds further reasons to the last line of a release that has failed, even if `prepare` has failed. */
     void (*explain)(struct release *release, enum outcome outcome);
 };
@@ -77,6 +79,7 @@ struct release {
     enum build_checks checks;    /* for the release's own build */
     bool has_had_silo;           /* a poll has shown the release's own build */
     bool is_stranded;            /* the tracker has refused to go back to that build, because it finds no version */
+    bool omits_rollout;          /* an earlier release has finished the rollout, so its result is no news */
     bool has_printed_need;
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];

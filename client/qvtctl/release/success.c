@@ -140,6 +140,22 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
     }
 }
 
+void success_describe_size(const struct release *release, char out[SUCCESS_TEXT_MAX])
+{
+    char size[RELEASE_LINE_MAX];
+    if (release->platform->describe_size != NULL) {
+        release->platform->describe_size(release, size);
+    } else {
+        const size_t silos = release_find_build(release, release->build).silo_count;
+        (void)utf8_format(size, sizeof size, "%zu registered %s", silos, silos == 1 ? "silo" : "silos");
+    }
+
+    (void)utf8_format(out, SUCCESS_TEXT_MAX, "is current, and has %s", size);
+    if (release->trial != NULL) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, "; %s", trial_describe_absence(release));
+    }
+}
+
 /* ---- failures that did not stop the build ---- */
 
 static uint32_t count_failed_users(const Quark__Version__V1__VoteCounts *votes)

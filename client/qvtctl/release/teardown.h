@@ -10,6 +10,9 @@ struct teardown;
 struct teardown *teardown_new_for_own_build(struct release *release);
 struct teardown *teardown_new_for_other_builds(struct release *release);
 
+/* Whether the build from which the release's rollout came still runs, and the release would stop it. */
+bool teardown_is_due_after_rollout(const struct release *release);
+
 /* Stops each build when it has no share and has drained. The platform must have `stop`.
  *
  * A build that callers need keeps running, which is no failure. A build also keeps running if it cannot drain or

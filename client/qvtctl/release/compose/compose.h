@@ -48,6 +48,7 @@ struct compose {
     char build[COMPOSE_BUILD_SIZE];
     bool is_untried;          /* the build was neither proven nor rejected when the release began */
     struct containers before; /* the service's containers when the release began */
+    size_t running_after;     /* how many containers of the build run after a successful release */
 
     struct dependency *dependencies; /* the dependencies that the release has handled */
     char migrated[COMPOSE_NAME_MAX]; /* the names of the migrations that have run for the build */
@@ -188,8 +189,8 @@ void volumes_warn_of_left(const struct compose *self, const struct container *su
 
 /* ---- contents.c ---- */
 
-/* Names each config and secret whose content has changed since the container started. */
-void contents_warn_of_changes(const struct compose *self, const struct container *container);
+/* Names each config and secret whose content has changed since the container started. Returns whether there is one. */
+bool contents_warn_of_changes(const struct compose *self, const struct container *container);
 
 /* ---- agent.c: only for a service with an agent ---- */
 

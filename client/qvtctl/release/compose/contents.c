@@ -74,24 +74,24 @@ static bool has_changed(const struct compose *self, const struct container *cont
     return strcmp(copy, file_unescape(self, document_text(definition, "content"))) != 0;
 }
 
-static void warn_of_kind(const struct compose *self, const struct container *container, const struct kind *kind)
+static bool warn_of_kind(const struct compose *self, const struct container *container, const struct kind *kind)
 {
+    bool has_warned = false;
     for (const struct document_node *use = document_first(self->service, kind->key); use != NULL; use = use->next) {
         const char *name = document_text(use, use->kind == DOCUMENT_MAP ? "source" : "");
         const struct document_node *definition = document_find(document_find(self->file, kind->key), name);
         if (definition != NULL && has_changed(self, container, kind, definition, document_text(use, "target"))) {
             report_notice("warning: the %s %s has changed since %s started, but that makes no new build", kind->name,
                           name, container->name);
+            has_warned = true;
         }
     }
+    return has_warned;
 }
 
-void contents_warn_of_changes(const struct compose *self, const struct container *container)
+bool contents_warn_of_changes(const struct compose *self, const struct container *container)
 {
-    warn_of_kind(self, container, &(struct kind){"config", "configs", "/"});
-    warn_of_kind(self, container, &(struct kind){"secret", "secrets", "/run/secrets/"});
-    release_print(&self->release,
-                  "this build runs already; to release a changed config, secret or mounted file, change a label of %s, "
-                  "such as `labels: {revision: \"2\"}`",
-                  self->service->key);
+    const bool has_new_config = warn_of_kind(self, container, &(struct kind){"config", "configs", "/"});
+    const bool has_new_secret = warn_of_kind(self, container, &(struct kind){"secret", "secrets", "/run/secrets/"});
+    return has_new_config || has_new_secret;
 }

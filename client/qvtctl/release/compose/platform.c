@@ -84,12 +84,35 @@ static const struct container *find_own_container(const struct compose *self, co
     return NULL;
 }
 
+/* If the file has no scale, the service keeps as many containers as it has. */
+static size_t find_scale(const struct compose *self)
+{
+    size_t most = max_size(containers_count(&self->before, self->build), 1);
+    for (size_t i = 0; i < self->before.count; i++) {
+        most = max_size(most, containers_count_running(&self->before, self->before.items[i].build));
+    }
+    return file_read_scale(self->service, most);
+}
+
+/* If a release neither changes the build nor scales it, the user may have expected new containers. */
+static void explain_same_build(const struct compose *self, const struct container *own)
+{
+    const bool has_new_content = contents_warn_of_changes(self, own);
+    if (has_new_content || find_scale(self) == containers_count_running(&self->before, self->build)) {
+        release_print(
+            &self->release,
+            "this build runs already; to release a changed config, secret or mounted file, change a label of %s, "
+            "such as `labels: {revision: \"2\"}`",
+            self->service->key);
+    }
+}
+
 static enum outcome prepare_dependencies(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     const struct container *own = find_own_container(self, &self->before);
     if (own != NULL && own->runs && release->observed.is_current) {
-        contents_warn_of_changes(self, own);
+        explain_same_build(self, own);
     }
 
     if (dependencies_meet(self, self->service) != OUTCOME_OK) {
@@ -107,16 +130,6 @@ static enum outcome prepare_dependencies(struct release *release)
 }
 
 /* ---- starting ---- */
-
-/* If the file has no scale, the service keeps as many containers as it has. */
-static size_t find_scale(const struct compose *self)
-{
-    size_t most = max_size(containers_count(&self->before, self->build), 1);
-    for (size_t i = 0; i < self->before.count; i++) {
-        most = max_size(most, containers_count_running(&self->before, self->before.items[i].build));
-    }
-    return file_read_scale(self->service, most);
-}
 
 /* Starts all containers that the build has, and adds more until it has `wanted`. */
 static enum outcome start_containers(const struct compose *self, size_t wanted)
@@ -186,9 +199,14 @@ static enum outcome start_service(struct release *release)
 
     /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
     const service_message *service = release->observed.is_current ? NULL : release->observed.service;
+    const size_t scale = find_scale(self), wanted = max_size(scale, service != NULL ? service->size : 0);
+    if (wanted > scale) {
+        release_print(release, "the rollout needs %zu containers, because %s had so many recently; %zu will stay",
+                      wanted, self->service->key, scale);
+    }
+
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum outcome outcome =
-        start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
+    const enum outcome outcome = start_containers(self, wanted);
 
     struct containers all;
     OUTCOME_TRY(containers_list(self, self->service, &all));
@@ -262,6 +280,9 @@ static enum outcome remove_surplus(struct compose *self, struct containers *all)
             own++;
         }
         all->items[i].is_marked = is_own && own > find_scale(self);
+        if (is_own && !all->items[i].is_marked && container_is(&all->items[i], "running")) {
+            self->running_after++;
+        }
     }
 
     /* A silo that registers itself drains when it gets the signal. */
@@ -350,6 +371,17 @@ static enum outcome finish_service(struct release *release, bool is_current)
     return OUTCOME_OK;
 }
 
+static void describe_containers(const struct release *release, char out[RELEASE_LINE_MAX])
+{
+    const struct compose *self = (const struct compose *)release;
+    const size_t before = containers_count_running(&self->before, self->build), after = self->running_after;
+
+    (void)utf8_format(out, RELEASE_LINE_MAX, "%zu running %s", after, after == 1 ? "container" : "containers");
+    if (after != before) {
+        (void)utf8_append(out, RELEASE_LINE_MAX, " (before: %zu)", before);
+    }
+}
+
 /* Says what a failed release has not undone. */
 static void explain_leftovers(struct release *release, enum outcome outcome)
 {
@@ -384,5 +416,6 @@ const struct platform compose_platform = {
     .stop = remove_build_containers,
     .stop_name = "docker stop",
     .finish = finish_service,
+    .describe_size = describe_containers,
     .explain = explain_leftovers,
 };
