@@ -84,6 +84,19 @@ void release_end_line(const struct release *release)
     }
 }
 
+bool release_warn_of_late_start(const struct release *release, struct start_watch *watch)
+{
+    if (!watch->has_no_silo || !watch->is_late || watch->has_warned) {
+        return false;
+    }
+
+    report_notice(
+        "warning: build %s has no silo yet; %s; it may only be slow, so the release waits until --start-timeout",
+        release->build, watch->cause);
+    watch->has_warned = true;
+    return true;
+}
+
 /* ---- asking the tracker ---- */
 
 qvt_status release_list_silos(struct release *release)

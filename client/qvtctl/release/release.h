@@ -13,7 +13,17 @@ typedef Quark__Version__V1__SiloInfo silo_message;
 
 enum { RELEASE_COMMAND_MAX = 512, RELEASE_LINE_MAX = 1024, HTTP_STATUS_END = 600 };
 
+#define RELEASE_ENDPOINTS_HINT "check that its QVT_ENDPOINTS names this tracker"
+
 struct release;
+
+/* What a release knows of a build that lacks silos. */
+struct start_watch {
+    bool has_no_silo;             /* the build has no live silo and no open rollout */
+    bool is_late;                 /* it has lacked silos for longer than a usual start takes */
+    bool has_warned;              /* of a build without a silo */
+    char cause[RELEASE_LINE_MAX]; /* why silos may be missing, for the last line; "": unknown */
+};
 
 /* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare`
  * and `show_log` are required. */
@@ -33,6 +43,9 @@ struct platform {
     bool (*is_replaced)(struct release *release);
     /* Runs every few seconds while the release waits. It fails if the wait has become useless. */
     enum outcome (*watch)(struct release *release);
+    /* Runs every few seconds while the build lacks silos. Sets the cause, and warns of it. Returns false if no silo can
+     * come any more. NULL: the release knows only what the tracker says. */
+    bool (*watch_start)(struct release *release, struct start_watch *watch);
     void (*show_log)(struct release *release);
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
     enum outcome (*stop)(struct release *release, const char *build);
@@ -113,6 +126,9 @@ void release_begin_line(const struct release *release, const char *format, ...) 
 
 /* Prints the begun line, if nothing has completed it. */
 void release_end_line(const struct release *release);
+
+/* Warns once of a build that is late and has no silo. Returns true if it has warned now. The caller then shows a log. */
+bool release_warn_of_late_start(const struct release *release, struct start_watch *watch);
 
 /* ---- asking the tracker ---- */
 

@@ -8,5 +8,6 @@ target_sources(qvtctl_parts PRIVATE
     file.c
     networks.c
     platform.c
+    start.c
     volumes.c
     workers.c)

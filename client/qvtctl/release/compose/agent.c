@@ -65,15 +65,8 @@ enum outcome agent_watch(struct compose *self)
     }
     self->agent_asked_ms = now_ms;
 
-    /* A release may ask for days, so the answer lives only until the next poll. It also outlasts a restart of
-     * Docker. */
-    struct failure ignored = {.reason = ""};
-    struct compose asking = *self;
-    asking.docker.memory = asking.compose.memory = &self->release.session->memory;
-    asking.docker.failure = asking.compose.failure = &ignored;
-
     struct containers agents;
-    if (containers_list(&asking, self->agent, &agents) != OUTCOME_OK) {
+    if (!containers_try_list(self, self->agent, &agents)) {
         return OUTCOME_OK;
     }
 

@@ -22,6 +22,8 @@ struct container {
     const struct document_node *mounts;   /* the first item of Docker's Mounts, or NULL */
     const struct document_node *networks; /* the first member of Docker's Networks, or NULL */
     bool runs;                            /* also while it is paused or restarts */
+    bool has_restarted;                   /* by its restart policy */
+    bool has_endpoints;                   /* its QVT_ENDPOINTS is set, and not empty */
     bool is_marked;                       /* for containers_remove_marked */
 };
 
@@ -54,6 +56,9 @@ struct compose {
     char migrated[COMPOSE_NAME_MAX]; /* the names of the migrations that have run for the build */
     struct worker *workers;
     size_t worker_count;
+
+    bool has_warned_of_crash;
+    bool had_all_ended; /* at the last call of start_watch_containers, no container of the build ran */
 
     int64_t agent_asked_ms;
     int64_t agent_lost_ms; /* since when the agent does not run; 0: it runs */
@@ -124,6 +129,10 @@ enum outcome build_check_unchanged(const struct compose *self);
 /* Lists the containers of a service, except those of `compose run`. */
 enum outcome containers_list(const struct compose *self, const struct document_node *service, struct containers *out);
 
+/* As containers_list, for a question that the release repeats while it waits. A release may ask for days, so the list
+ * lives only until the next poll. If Docker fails, as during its restart, this only returns false. */
+bool containers_try_list(const struct compose *self, const struct document_node *service, struct containers *out);
+
 bool container_is(const struct container *container, const char *status);
 bool container_has_build(const struct container *container, const char *build);
 bool containers_have_id(const struct containers *all, const char *id);
@@ -145,6 +154,11 @@ enum outcome containers_take_sample(const struct compose *self, struct container
 enum outcome containers_remove_marked(const struct compose *self, const struct containers *all, unsigned grace_s);
 
 void container_show_log(const struct compose *self, const struct container *container);
+
+/* ---- start.c ---- */
+
+/* The platform's `watch_start`. */
+bool start_watch_containers(struct release *release, struct start_watch *watch);
 
 /* ---- dependencies.c ---- */
 

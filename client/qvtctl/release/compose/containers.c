@@ -23,7 +23,9 @@ static struct container read_container(const struct compose *self, const struct 
                                   .started_at = document_text(facts, "started"),
                                   .mounts = document_first(facts, "mounts"),
                                   .networks = document_first(facts, "networks"),
-                                  .runs = strcmp(document_text(facts, "runs"), "true") == 0};
+                                  .runs = strcmp(document_text(facts, "runs"), "true") == 0,
+                                  .has_restarted = strcmp(document_text(facts, "restarts"), "0") != 0,
+                                  .has_endpoints = document_text(facts, "endpoints")[0] != '\0'};
 
     if (self->agent != NULL) {
         char *build = command_alloc(self->docker.memory, COMPOSE_BUILD_SIZE);
@@ -40,6 +42,8 @@ enum outcome containers_list(const struct compose *self, const struct document_n
         "networks: {{json .NetworkSettings.Networks}}, "
         "runs: {{.State.Running}}, status: {{.State.Status}}, code: {{.State.ExitCode}}, "
         "started: {{json .State.StartedAt}}, health: {{with index .State \"Health\"}}{{.Status}}{{end}} , "
+        "restarts: {{.RestartCount}}, endpoints: \"{{range .Config.Env}}"
+        "{{if and (eq (printf \"%.14s\" .) \"QVT_ENDPOINTS=\") (gt (len .) 14)}}set{{end}}{{end}}\", "
         "hash: {{json (index .Config.Labels \"com.docker.compose.config-hash\")}}, "
         "once: {{index .Config.Labels \"com.docker.compose.oneoff\"}}, build: {{range .Config.Env}}"
         "{{if eq (printf \"%.10s\" .) \"QVT_BUILD=\"}}{{json (slice . 10)}}{{end}}{{end}} }";
@@ -65,6 +69,15 @@ enum outcome containers_list(const struct compose *self, const struct document_n
         }
     }
     return OUTCOME_OK;
+}
+
+bool containers_try_list(const struct compose *self, const struct document_node *service, struct containers *out)
+{
+    struct failure ignored = {.reason = ""};
+    struct compose asking = *self;
+    asking.docker.memory = asking.compose.memory = &self->release.session->memory;
+    asking.docker.failure = asking.compose.failure = &ignored;
+    return containers_list(&asking, service, out) == OUTCOME_OK;
 }
 
 bool container_is(const struct container *container, const char *status)

@@ -412,6 +412,7 @@ const struct platform compose_platform = {
     .start = start_service,
     .restart_stopped = restart_stopped_containers,
     .watch = watch_agent,
+    .watch_start = start_watch_containers,
     .show_log = show_container_logs,
     .stop = remove_build_containers,
     .stop_name = "docker stop",
