@@ -48,13 +48,15 @@ class Orders(Recipe):
 
         for old, new in (3, 5), (5, 2):
             self.replace("compose.yaml", f"scale: {old}", f"scale: {new}")
-            self.succeed(RELEASE)
+            output = self.succeed(RELEASE)
+            self.assertIn(f"has {new} running containers (before: {old})", output)
+            self.assertNotRegex(output, "COMPLETED|has passed|runs already")
             self.assertEqual(new, len(self.containers()))
             self.expect_no_lost_call(f"scaling from {old} to {new}")
 
         output = self.succeed(f"echo ORDERS_VERSION=1.0.0 >.env && {RELEASE}")
         self.assertIn("takes no steps", output)
-        self.assertNotRegex(output, "not seen|web site")
+        self.assertNotRegex(output, r"not seen|web site|step \d")
         self.expect_no_lost_call("the return to 1.0")
 
     def test_a_build_with_a_wrong_address_is_rolled_back_and_loses_no_call(self):
@@ -86,7 +88,36 @@ class Orders(Recipe):
         self.replace("compose.yaml", "scale: 3", 'scale: 3\n    labels: {revision: "2"}')
         output = self.succeed(RELEASE)
         self.assertIn("COMPLETED", output)
-        self.assertNotIn("proxy", output)
+        self.assertNotRegex(output, "proxy|--try")
+
+
+class Starts(Recipe):
+    def setUp(self):
+        super().setUp()
+        self.replace("compose.yaml", "scale: 3", "scale: 1")
+        self.succeed(f"docker compose up -d qvtd && {RELEASE} && ./qvtctl policy set orders --steps 100%:1s")
+
+    def run_in_silo(self, script, restart="unless-stopped"):
+        self.write("compose.override.yaml", f"services: {{orders: {{command: [sh, -c, '{script}'], restart: '{restart}'}}}}")
+
+    def test_a_crash_ends_the_release_early_unless_docker_restarts_the_container(self):
+        good = self.containers()
+        self.run_in_silo("echo no database; exit 3", restart="no")
+        code, output = self.type(f"{RELEASE} --for 2m")
+        self.assertEqual((1, good), (code, self.containers()), output)
+        self.assertRegex(output, r"(?s)\| no database.*has not come up: the container \S+ has ended with exit code 3")
+
+        self.run_in_silo("echo no database | tee -a /tmp/tries; test $$(wc -l </tmp/tries) -gt 7 && exec silo")
+        self.assertRegex(self.succeed(RELEASE), r"(?s)Docker restarts it.*\| no database.*COMPLETED")
+
+    def test_missing_endpoints_are_named_but_a_slow_build_may_get_them_in_another_way(self):
+        self.replace("compose.yaml", "QVT_ENDPOINTS: qvtd:7070", "")
+        code, output = self.type(f"{RELEASE} --start-timeout 20s")
+        self.assertEqual(1, code, output)
+        self.assertIn("have no QVT_ENDPOINTS", output.splitlines()[-1])
+
+        self.run_in_silo("sleep 25; export QVT_ENDPOINTS=qvtd:7070; exec silo")
+        self.assertRegex(self.succeed(RELEASE), "(?s)warning: .*have no QVT_ENDPOINTS.*COMPLETED")
 
 
 class Recovery(Recipe):
@@ -134,8 +165,8 @@ class Recovery(Recipe):
             self.assertNotRegex(self.succeed("./qvtctl status"), "untried|lost its data")
 
 
-class ForgottenProfile(Recipe):
-    """Compose 1 removes the containers of all profiles, so this needs the Compose that docker/run.sh installs."""
+class WithNewCompose(Recipe):
+    """Uses the Compose that docker/run.sh installs. Compose 1 reads one env file, and its `down` removes all profiles."""
 
     compose = str(ROOT / "build/compose/bin/docker-compose")
 
@@ -145,6 +176,22 @@ class ForgottenProfile(Recipe):
         (plugins / "docker-compose").symlink_to(self.compose)
         self.succeed(f"export DOCKER_CONFIG={plugins.parent}")
 
+
+class EnvFiles(WithNewCompose):
+    def test_compose_and_the_advice_get_all_env_files_in_their_order(self):
+        self.replace("compose.yaml", "scale: 3", "scale: ${SCALE:-3}")
+        self.write("first.env", "ORDERS_VERSION=1.0.0\nSCALE=2")
+        self.write("second.env", "SCALE=1")
+        files = "--env-file first.env --env-file second.env"
+
+        self.succeed(f"docker compose up -d qvtd && {RELEASE} {files}")
+        self.assertEqual(1, len(self.containers()))
+        self.assertIn(f"{files} config --services", self.type(f"./qvtctl release compose typo {files}")[1])
+
+
+class ForgottenProfile(WithNewCompose):
+    def adapt_project(self):
+        super().adapt_project()
         self.write("compose.override.yaml", """
             services:
               orders:

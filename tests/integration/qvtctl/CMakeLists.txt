@@ -73,6 +73,7 @@ sampled_tests(proxy CI
     Calls.test_errors_closed_connections_hangs_and_refusals_count_as_failed_calls
     Requests.test_a_refused_request_goes_to_the_next_silo_and_has_the_proxys_headers
     State.test_give_waits_for_a_request_in_flight_and_a_failing_take_loses_nothing)
+sampled_tests(release_advice CI Advice)
 sampled_tests(release_output CI Output.test_a_good_release_with_a_trial_has_at_most_eight_lines)
 sampled_tests(sites CI OpenTabs)
 sampled_tests(starting CI Starting.test_a_pin_holds_while_a_new_proxy_waits_for_a_slow_check)

@@ -51,11 +51,11 @@ def release_during_trouble(story, dice, service):
 
 @act(weight=3)
 def release_a_broken_build(story, dice, service):
-    """If no caller can get the build, it completes untested. The release then advises another mode."""
+    """If no caller can get the build, it completes untested. The operator then tries a wider mode."""
     build = make_next_build(story, dice, service)
     with story.broken(build):
         code, output = story.ship(build)
-        if code == 0 and "qvtctl policy" in output:
+        if code == 0 and "Move such callers" in output:
             widen_the_mode(story, dice, service)
 
 
