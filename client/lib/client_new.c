@@ -10,6 +10,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/error_log.h"
 #include "client/lib/local/transport.h"
+#include "rules/cluster_name.h"
 
 /* Spreads the silos that have the same list over its trackers. */
 static void shuffle(const char **endpoints, size_t count)
@@ -25,7 +26,7 @@ static void shuffle(const char **endpoints, size_t count)
 /* Opens the link if the options name no endpoint. */
 static qvt_status open_by_environment(qvt_client *client, const struct environment *environment, qvt_error *error)
 {
-    const char *cluster = client->cluster[0] != '\0' ? client->cluster : "default";
+    const char *cluster = cluster_name_or_default(client->cluster);
     char *text = environment->endpoints; /* cut in place */
     size_t most = text == NULL ? 1 : strlen(text) / 2 + 1;
     const char **endpoints = malloc(most * sizeof *endpoints);

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "rules/cluster_name.h"
 #include "server/api/api_impl.h"
 #include "server/api/watch/watch.h"
 #include "server/api/write.h"
@@ -52,7 +53,7 @@ struct cluster *cluster_find(const struct api *api, const char *name)
 qvt_status cluster_look_up(const struct api *api, const char *requested, const char **name, struct cluster **out,
                            qvt_error *error)
 {
-    *name = requested[0] == '\0' ? "default" : requested;
+    *name = cluster_name_or_default(requested);
     QVT_TRY(validate_cluster(qvt_slice_text(*name), "cluster", error));
 
     *out = cluster_find(api, *name);

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "json/writer.h"
+#include "rules/cluster_name.h"
 #include "rules/validate.h"
 #include "server/gateway/console.h"
 #include "server/gateway/metrics/metrics.h"
@@ -232,7 +233,7 @@ static void serve_whoami(struct request *request)
 {
     const struct authorizer *authorizer = request->gateway->options.authorizer;
     const char *asked = MHD_lookup_connection_value(request->connection, MHD_GET_ARGUMENT_KIND, "cluster");
-    const char *cluster = asked == NULL || asked[0] == '\0' ? "default" : asked;
+    const char *cluster = cluster_name_or_default(asked);
     qvt_error error;
     if (validate_cluster(qvt_slice_text(cluster), "cluster", &error) != QVT_OK) {
         request_fail(request, &error);

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/trim.h"
 #include "base/utf8.h"
+#include "rules/cluster_name.h"
 #include "server/identity/limiter.h"
 
 struct authorizer {
@@ -515,7 +516,10 @@ static qvt_status find_caller(struct authorizer *authorizer, uint64_t caller, co
 /* The name of the cluster; NULL stays NULL. */
 static const char *cluster_named(const char *cluster)
 {
-    return cluster != NULL && cluster[0] == '\0' ? "default" : cluster;
+    if (cluster == NULL) {
+        return NULL;
+    }
+    return cluster_name_or_default(cluster);
 }
 
 static qvt_status admit_action(struct authorizer *authorizer, uint64_t caller, const struct action *action,

@@ -17,6 +17,7 @@
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "rules/cluster_name.h"
 
 /* ---- a cluster that does not exist ---- */
 
@@ -33,7 +34,7 @@ static bool has_only_other_clusters(struct session *session)
 {
     const Quark__Version__V1__ListClustersResponse *list = ask_without_error(session, &rpc_list_clusters);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
-        if (strcmp(list->clusters[i]->cluster, "default") == 0) {
+        if (strcmp(list->clusters[i]->cluster, CLUSTER_NAME_DEFAULT) == 0) {
             return false;
         }
     }
@@ -43,7 +44,7 @@ static bool has_only_other_clusters(struct session *session)
 void ask_warn_of_cluster(const struct settings *settings)
 {
     report_notice("warning: the cluster '%s' does not exist yet; `qvtctl cluster list` shows those that do",
-                  settings->cluster[0] != '\0' ? UTF8_SHORT_TEXT(settings->cluster) : "default");
+                  UTF8_SHORT_TEXT(cluster_name_or_default(settings->cluster)));
 }
 
 /* Warns if the position in the answer shows that the cluster does not exist. An error has no position, so NOT_FOUND

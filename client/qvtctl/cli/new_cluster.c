@@ -6,15 +6,11 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/rpcs.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "rules/cluster_name.h"
 
 enum { LIST_LIMIT_MS = 1000 };
 
 enum listing { LIST_FAILED, LIST_IS_EMPTY, LIST_HAS_ONLY_OTHERS, LIST_HAS_CLUSTER };
-
-static const char *name_or_default(const char *cluster)
-{
-    return cluster[0] != '\0' ? cluster : "default";
-}
 
 static enum listing search_pages(struct session *session, const char *cluster, bool linearizable, int64_t end_ms)
 {
@@ -31,7 +27,7 @@ static enum listing search_pages(struct session *session, const char *cluster, b
         }
 
         for (size_t i = 0; i < page->n_clusters; i++) {
-            if (strcmp(page->clusters[i]->cluster, name_or_default(cluster)) == 0) {
+            if (strcmp(page->clusters[i]->cluster, cluster_name_or_default(cluster)) == 0) {
                 return LIST_HAS_CLUSTER;
             }
             listing = LIST_HAS_ONLY_OTHERS;
@@ -64,7 +60,7 @@ static void warn_of_creation(const char *who_creates, const char *cluster)
 {
     report_notice(
         "warning: %s the new cluster '%s'; if you meant an existing one, `qvtctl cluster list` shows their names",
-        who_creates, UTF8_SHORT_TEXT(name_or_default(cluster)));
+        who_creates, UTF8_SHORT_TEXT(cluster_name_or_default(cluster)));
 }
 
 bool new_cluster_is_possible(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request)

@@ -21,6 +21,7 @@
 #include "client/qvtctl/cli/switch_words.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/help.h"
+#include "rules/cluster_name.h"
 #include "rules/validate.h"
 
 /* ---- the environment ---- */
@@ -178,7 +179,7 @@ static bool is_write(const struct command *command)
 static bool refuses_empty_cluster(const struct invocation *invocation)
 {
     const char *variable = invocation->settings->environment->cluster;
-    const bool names_another = variable != NULL && strcmp(variable, "default") != 0;
+    const bool names_another = variable != NULL && strcmp(variable, CLUSTER_NAME_DEFAULT) != 0;
     return invocation->command->refuses_empty_names || (is_write(invocation->command) && names_another);
 }
 

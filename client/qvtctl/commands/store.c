@@ -21,6 +21,7 @@
 #include "client/qvtctl/commands/all.h"
 #include "protobuf-c/quark/version/v1/change.pb-c.h"
 #include "qvt/quark/version/v1/change.json.h"
+#include "rules/cluster_name.h"
 #include "rules/position.h"
 
 /* The newest format that qvtd writes (server/store/redis/redis.h). A test checks that both are equal. */
@@ -68,8 +69,7 @@ enum { CLUSTER_MAX = 64 };
 /* `{qvt:NAME}:part`. */
 static void store_redis_key(const struct settings *settings, const char *part, char out[STORE_REDIS_KEY_MAX])
 {
-    (void)snprintf(out, STORE_REDIS_KEY_MAX, "{qvt:%s}:%s",
-                   settings->cluster[0] == '\0' ? "default" : settings->cluster, part);
+    (void)snprintf(out, STORE_REDIS_KEY_MAX, "{qvt:%s}:%s", cluster_name_or_default(settings->cluster), part);
 }
 
 /* Reports a reply that is NULL or an error. Returns EXIT_DONE for any other reply. */

@@ -9,6 +9,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/commands/all.h"
 #include "credentials/credentials.h"
+#include "rules/cluster_name.h"
 
 enum { LINE_MAX_BYTES = 8192 };
 
@@ -40,7 +41,7 @@ static bool write_line(char out[LINE_MAX_BYTES], const struct settings *settings
     char text[TOKEN_RECORD_LEN + 1];
     token_record_format(text, record);
 
-    const char *cluster = settings->cluster[0] == '\0' ? "default" : settings->cluster;
+    const char *cluster = cluster_name_or_default(settings->cluster);
     const char *silos = options->silos;
     const char *types = options->types;
     const char *services = options->services;

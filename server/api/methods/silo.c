@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/silo.fields.h"
+#include "rules/cluster_name.h"
 #include "rules/range.h"
 #include "server/mirror/rollouts/claim.h"
 #include "server/mirror/many.h"
@@ -36,7 +37,7 @@ static void log_refused_incarnation(const struct api *api, const struct command 
     const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
     if (strcmp(error->field, "held.incarnation") == 0) {
         log_write(api->options.log, LOG_WARN, "incarnation refused",
-                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
+                  log_text("cluster", cluster_name_or_default(request->cluster)),
                   log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
     }
 }
