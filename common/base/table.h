@@ -43,8 +43,7 @@ QVT_MUST_CHECK qvt_status table_reserve(struct table *table, size_t extra);
 /* The item, or NULL. */
 void *table_find(const struct table *table, uint64_t hash, table_match match, const void *key);
 
-/* Adds an item that is not in the table; there is room (table_reserve). The function is static, because qvtctl
- * links this file and has a table_add of its own for its output. */
+/* Adds an item that is not in the table; there is room (table_reserve). */
 static inline void table_add(struct table *table, uint64_t hash, void *item)
 {
     QVT_ASSERT((table->count + 1) * 4 <= table->capacity * 3);

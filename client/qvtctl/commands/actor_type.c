@@ -27,23 +27,23 @@ static enum style style_of_state(int state)
 }
 
 /* Adds the cells VERSION, STATE, SILOS and ELIGIBLE. */
-static void add_version(struct table *table, const Quark__Version__V1__ActorTypeVersion *version)
+static void add_version(struct text_table *table, const Quark__Version__V1__ActorTypeVersion *version)
 {
     char room[12];
     if (version->version[0] == '\0') {
         if (version->rest) {
-            table_add(table, "(rest)");
+            table_add_text(table, "(rest)");
         } else {
-            table_add(table, version->range[0] != '\0' ? version->range : "(any)");
+            table_add_text(table, version->range[0] != '\0' ? version->range : "(any)");
         }
         for (int i = 0; i < 3; i++) {
-            table_add(table, "");
+            table_add_text(table, "");
         }
         return;
     }
 
     bool is_served = (int)version->unserved == EMPTY_REASON_UNSPECIFIED;
-    table_add(table, version->version);
+    table_add_text(table, version->version);
     table_add_styled(table, is_served ? style_of_state((int)version->state) : STYLE_BAD, "%s",
                      show_enum(&quark__version__v1__version_state__descriptor, (int)version->state, room));
     table_add_format(table, "%u", (unsigned)version->silos);
@@ -54,7 +54,7 @@ static enum exit_code show_versions_of_types(const void *message)
 {
     static const char *const header[] = {"TYPE", "VERSION", "STATE", "SILOS", "ELIGIBLE", "FINDS", "ASKED-BY"};
     const Quark__Version__V1__ListVersionsResponse *answer = message;
-    struct table table = TABLE_INIT(7);
+    struct text_table table = TABLE_INIT(7);
     char since[SHOW_TIME_MAX];
     bool is_unknown = false;
     bool has_rest = false;
@@ -62,7 +62,7 @@ static enum exit_code show_versions_of_types(const void *message)
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_versions; i++) {
         const Quark__Version__V1__ActorTypeVersion *version = answer->versions[i];
-        table_add(&table, version->actor_type);
+        table_add_text(&table, version->actor_type);
         add_version(&table, version);
         has_rest = has_rest || version->rest;
         table_add_format(&table, "%" PRIu64, version->finds);
@@ -150,17 +150,17 @@ static enum exit_code show_state(const void *message)
 {
     const Quark__Version__V1__ActorTypeState *state =
         ((const Quark__Version__V1__GetActorTypeStateResponse *)message)->state;
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     if (state == NULL) {
         puts("this type has no floor, and never had a rollout");
         return EXIT_DONE;
     }
 
-    table_add(&table, "state floor");
+    table_add_text(&table, "state floor");
     if (state->state_floor > 0) {
         table_add_format(&table, "%u", (unsigned)state->state_floor);
     } else {
-        table_add(&table, "none");
+        table_add_text(&table, "none");
     }
 
     table_add_pair(&table, "current version", state->current_version);

@@ -19,7 +19,7 @@
 
 typedef Quark__Version__V1__AuditEntry entry_message;
 
-static void add_record(struct table *table, const void *row)
+static void add_record(struct text_table *table, const void *row)
 {
     const entry_message *entry = row;
     char kind[12];
@@ -43,7 +43,7 @@ static const char *find_build(const entry_message *entry, const service_message 
 }
 
 /* The actor types and versions that the record's key does not name. */
-static void add_versions(struct table *table, const void *row)
+static void add_versions(struct text_table *table, const void *row)
 {
     const entry_message *entry = row;
     const Quark__Version__V1__AuditedRecord *record = entry->after != NULL ? entry->after : entry->before;
@@ -55,19 +55,20 @@ static void add_versions(struct table *table, const void *row)
         const char *build = find_build(entry, record->service);
         table_add_format(table, "%s%s%s", entry->key, build[0] == '\0' ? "" : " ", build);
     } else {
-        table_add(table, "");
+        table_add_text(table, "");
     }
 }
 
 /* Adds the shortest name of what has changed: "orders 41d07e5" for a rollout, or else the record's key. */
-static void add_subject(struct table *table, const void *row)
+static void add_subject(struct text_table *table, const void *row)
 {
     const entry_message *entry = row;
     if ((int)entry->kind == RECORD_KIND_ROLLOUT || (int)entry->kind == RECORD_KIND_ACTOR_TYPE ||
         (int)entry->kind == RECORD_KIND_SERVICE) {
         add_versions(table, entry);
     } else {
-        table_add(table, (int)entry->kind == RECORD_KIND_POLICY && entry->key[0] == '\0' ? "(default)" : entry->key);
+        table_add_text(table,
+                       (int)entry->kind == RECORD_KIND_POLICY && entry->key[0] == '\0' ? "(default)" : entry->key);
     }
 }
 
@@ -81,13 +82,13 @@ static const char *describe_action(const entry_message *entry, char room[12])
     return show_enum(&quark__version__v1__change_event__descriptor, (int)entry->event, room);
 }
 
-static void add_action(struct table *table, const void *row)
+static void add_action(struct text_table *table, const void *row)
 {
     char room[12];
-    table_add(table, describe_action(row, room));
+    table_add_text(table, describe_action(row, room));
 }
 
-static void add_action_and_force(struct table *table, const void *row)
+static void add_action_and_force(struct text_table *table, const void *row)
 {
     const entry_message *entry = row;
     char room[12];
@@ -116,7 +117,7 @@ static enum exit_code show_entries(const void *message)
     if (table_columns() != TABLE_TERMINAL) {
         return columns_show(all_columns, answer->entries, answer->n_entries);
     }
-    struct table table = columns_make_table(terminal_columns, answer->entries, answer->n_entries);
+    struct text_table table = columns_make_table(terminal_columns, answer->entries, answer->n_entries);
     table.name_column = 2; /* WHAT is cut last */
     return table_show(&table);
 }

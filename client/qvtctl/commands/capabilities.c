@@ -8,7 +8,7 @@
 
 typedef Quark__Version__V1__SiloCapabilities silo_capabilities;
 
-static void add_version(struct table *table, const char *silo_id, const char *actor_type,
+static void add_version(struct text_table *table, const char *silo_id, const char *actor_type,
                         const Quark__Version__V1__AssemblyVersionInfo *info)
 {
     Quark__Version__V1__AssemblyVersionInfo empty;
@@ -17,23 +17,23 @@ static void add_version(struct table *table, const char *silo_id, const char *ac
         info = &empty;
     }
 
-    table_add(table, silo_id);
-    table_add(table, actor_type);
-    table_add(table, show_type_version(info));
-    table_add(table, info->assembly_name);
-    table_add(table, info->build_id);
+    table_add_text(table, silo_id);
+    table_add_text(table, actor_type);
+    table_add_text(table, show_type_version(info));
+    table_add_text(table, info->assembly_name);
+    table_add_text(table, info->build_id);
 
     if (info->_contract_fingerprint_case != QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET) {
         table_add_format(table, "%016" PRIx64, info->contract_fingerprint);
     } else {
-        table_add(table, "");
+        table_add_text(table, "");
     }
 }
 
 static enum exit_code show(silo_capabilities *const *silos, size_t count)
 {
     static const char *const header[] = {"SILO", "TYPE", "VERSION", "ASSEMBLY", "BUILD", "FINGERPRINT"};
-    struct table table = TABLE_INIT(6);
+    struct text_table table = TABLE_INIT(6);
     table_add_header(&table, header);
     for (size_t i = 0; i < count; i++) {
         for (size_t j = 0; j < silos[i]->n_actor_type_versions; j++) {

@@ -17,14 +17,14 @@
 
 /* ---- cluster list, cluster create and cluster delete ---- */
 
-static void add_cluster(struct table *table, const Quark__Version__V1__ClusterInfo *cluster)
+static void add_cluster(struct text_table *table, const Quark__Version__V1__ClusterInfo *cluster)
 {
     char room[24];
-    table_add(table, cluster->cluster);
+    table_add_text(table, cluster->cluster);
     if (cluster->position == NULL) {
         table_add_styled(table, STYLE_WARNING, "not loaded");
         for (size_t i = 0; i < 4; i++) {
-            table_add(table, "");
+            table_add_text(table, "");
         }
         return;
     }
@@ -33,14 +33,14 @@ static void add_cluster(struct table *table, const Quark__Version__V1__ClusterIn
     table_add_format(table, "%u", (unsigned)cluster->dead_silos);
     table_add_format(table, "%u", (unsigned)cluster->policies);
     table_add_format(table, "%" PRIu64, cluster->position->revision);
-    table_add(table, cluster->changed_ago != NULL ? show_duration(cluster->changed_ago, room) : "");
+    table_add_text(table, cluster->changed_ago != NULL ? show_duration(cluster->changed_ago, room) : "");
 }
 
 static enum exit_code show_list(const void *message)
 {
     static const char *const header[] = {"CLUSTER", "SILOS", "DEAD", "POLICIES", "REVISION", "CHANGED-AGO"};
     const Quark__Version__V1__ListClustersResponse *answer = message;
-    struct table table = TABLE_INIT(6);
+    struct text_table table = TABLE_INIT(6);
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_clusters; i++) {
         add_cluster(&table, answer->clusters[i]);
@@ -132,7 +132,7 @@ const struct command command_cluster_delete = {
 
 /* ---- status ---- */
 
-static void add_position(struct table *table, const Quark__Version__V1__Position *position)
+static void add_position(struct text_table *table, const Quark__Version__V1__Position *position)
 {
     if (position != NULL) {
         char text[POSITION_TEXT_MAX];
@@ -142,22 +142,22 @@ static void add_position(struct table *table, const Quark__Version__V1__Position
     }
 }
 
-static void add_count(struct table *table, const char *name, uint32_t count, enum style style)
+static void add_count(struct text_table *table, const char *name, uint32_t count, enum style style)
 {
-    table_add(table, name);
+    table_add_text(table, name);
     table_add_styled(table, count > 0 ? style : STYLE_PLAIN, "%u", (unsigned)count);
 }
 
-static void add_age(struct table *table, const Google__Protobuf__Duration *age)
+static void add_age(struct text_table *table, const Google__Protobuf__Duration *age)
 {
     char room[24];
     if (age != NULL) {
-        table_add(table, "age");
+        table_add_text(table, "age");
         table_add_styled(table, STYLE_WARNING, "%s: the store is out of reach or refuses", show_duration(age, room));
     }
 }
 
-static void add_expiry(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
+static void add_expiry(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
     static const char *const texts[] = {
         [EXPIRY_PAUSE_UNSPECIFIED] = "running",
@@ -175,7 +175,7 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
 
     char room[24];
     const Google__Protobuf__Duration *left = answer->expiry_pause_left;
-    table_add(table, "expiry");
+    table_add_text(table, "expiry");
     table_add_styled(table, reason == EXPIRY_PAUSE_UNSPECIFIED ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", texts[reason],
                      left != NULL ? "; this state ends within " : "", left != NULL ? show_duration(left, room) : "");
 }
@@ -183,7 +183,7 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
 typedef Quark__Version__V1__Problem problem_message;
 
 /* The flags stand behind the program's name, because the command may end with "--" and arguments. */
-static void add_command(struct table *table, const char *name, const char *command)
+static void add_command(struct text_table *table, const char *name, const char *command)
 {
     const size_t program_len = strcspn(command, " ");
     struct buf line = BUF_INIT;
@@ -195,19 +195,19 @@ static void add_command(struct table *table, const char *name, const char *comma
     buf_deinit(&line);
 }
 
-static void add_severity(struct table *table, Quark__Version__V1__Severity severity)
+static void add_severity(struct text_table *table, Quark__Version__V1__Severity severity)
 {
     if ((int)severity == SEVERITY_CRITICAL) {
         table_add_styled(table, STYLE_BAD, "critical");
     } else if ((int)severity == SEVERITY_NOTICE) {
-        table_add(table, "notice");
+        table_add_text(table, "notice");
     } else {
         table_add_styled(table, STYLE_WARNING, "warning");
     }
 }
 
 /* Adds the first problems of one kind and severity, and says how many more there are. */
-static void add_problems(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer,
+static void add_problems(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer,
                          const Quark__Version__V1__ProblemCount *count)
 {
     enum { FEW = 3 };
@@ -218,7 +218,7 @@ static void add_problems(struct table *table, const Quark__Version__V1__GetClust
         const problem_message *problem = answer->problems[i];
         if (problem->kind == count->kind && problem->severity == count->severity) {
             add_severity(table, problem->severity);
-            table_add(table, problem->text);
+            table_add_text(table, problem->text);
             add_command(table, "to end it", problem->command);
             add_command(table, "details", problem->details_command);
             shown++;
@@ -232,7 +232,7 @@ static void add_problems(struct table *table, const Quark__Version__V1__GetClust
     }
 }
 
-static void add_all_problems(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
+static void add_all_problems(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
     for (size_t i = 0; i < answer->n_problem_counts; i++) {
         add_problems(table, answer, answer->problem_counts[i]);
@@ -242,7 +242,7 @@ static void add_all_problems(struct table *table, const Quark__Version__V1__GetC
     show_add_warnings(table, answer->warnings, answer->n_problem_counts == 0 ? answer->n_warnings : 0);
 }
 
-static void add_cluster_facts(struct table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
+static void add_cluster_facts(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
     add_position(table, answer->position);
     add_age(table, answer->age);
@@ -262,7 +262,7 @@ static void add_cluster_facts(struct table *table, const Quark__Version__V1__Get
 /* A person reads the problems first. In a pipe they come last, because scripts may rely on the order of the rows. */
 static enum exit_code show_status(const void *message)
 {
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     if (output_is_terminal()) {
         add_all_problems(&table, message);
         add_cluster_facts(&table, message);

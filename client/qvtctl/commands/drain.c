@@ -40,7 +40,7 @@ struct options {
 
 /* ---- list, status and cancel ---- */
 
-static void add_queue_position(struct table *table, const void *value)
+static void add_queue_position(struct text_table *table, const void *value)
 {
     const unsigned position = *(const uint32_t *)value;
     table_add_format(table, position > 0 ? "%u" : "-", position);
@@ -146,7 +146,7 @@ static bool has_ended(drain_phase phase)
 
 static void show_drain_changes(const struct session *session, struct awaited_drain *awaited, const drain_message *drain)
 {
-    struct table line = TABLE_INIT(1);
+    struct text_table line = TABLE_INIT(1);
     char room[12];
     const bool waits = drain->waits_for[0] != '\0';
     const char *phase = show_enum(&quark__version__v1__drain_phase__descriptor, (int)drain->phase, room);

@@ -44,10 +44,10 @@ static const struct flag flags[] = {
 
 /* ---- the answer ---- */
 
-static void add_dropped_version(struct table *table, const void *row)
+static void add_dropped_version(struct text_table *table, const void *row)
 {
     const Quark__Version__V1__DroppedSilo *silo = row;
-    table_add(table, show_version(silo->typed_version, silo->version));
+    table_add_text(table, show_version(silo->typed_version, silo->version));
 }
 
 static const struct column dropped_columns[] = {
@@ -60,15 +60,15 @@ static const struct column dropped_columns[] = {
 static enum exit_code show_found_silos(const find_response *answer)
 {
     static const char *const header[] = {"SILO", "VERSION", "ADDRESS", "INCARNATION", "NOTES"};
-    struct table table = TABLE_INIT(5);
+    struct text_table table = TABLE_INIT(5);
     table_add_header(&table, header);
 
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__CompatibleSilo *silo = answer->silos[i];
         char address[SHOW_ADDRESS_MAX];
-        table_add(&table, silo->silo_id);
-        table_add(&table, show_version(silo->typed_version, silo->version));
-        table_add(&table, show_address(silo->address, silo->port, address));
+        table_add_text(&table, silo->silo_id);
+        table_add_text(&table, show_version(silo->typed_version, silo->version));
+        table_add_text(&table, show_address(silo->address, silo->port, address));
         table_add_format(&table, "%" PRIu64, silo->incarnation);
 
         char notes[48];

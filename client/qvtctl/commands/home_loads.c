@@ -8,7 +8,7 @@ typedef Quark__Version__V1__GetHomesResponse homes_response;
 /* So many of the busiest slots, of the busiest actors and of the last moves are shown, unless the view is wide. */
 #define FEW 5u
 
-static void add_load(struct table *table, const void *threads)
+static void add_load(struct text_table *table, const void *threads)
 {
     table_add_format(table, "%.1f%%", *(const double *)threads * 100);
 }
@@ -16,22 +16,22 @@ static void add_load(struct table *table, const void *threads)
 static void print_silos(const homes_response *answer)
 {
     static const char *const header[] = {"SILO", "LOAD", "THIS-TYPE", "WEIGHT", "OF-MEAN", "HEALTH"};
-    struct table table = TABLE_INIT(6);
+    struct text_table table = TABLE_INIT(6);
     table_add_header(&table, header);
 
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__SiloSlots *silo = answer->silos[i];
-        table_add(&table, silo->silo_id);
+        table_add_text(&table, silo->silo_id);
         if (silo->_load_case != QUARK__VERSION__V1__SILO_SLOTS___LOAD__NOT_SET) {
             add_load(&table, &silo->load);
             add_load(&table, &silo->type_load);
             table_add_format(&table, "%g", silo->weight);
             table_add_format(&table, "%.2f", silo->relative_load);
         } else {
-            table_add(&table, "unknown");
-            table_add(&table, "");
-            table_add(&table, "");
-            table_add(&table, "");
+            table_add_text(&table, "unknown");
+            table_add_text(&table, "");
+            table_add_text(&table, "");
+            table_add_text(&table, "");
         }
         table_add_styled(&table, STYLE_WARNING, "%s", silo->unhealthy ? "unhealthy" : "");
     }
@@ -65,7 +65,7 @@ static const struct column move_columns[] = {
 static void print_first_rows(const struct column *columns, const void *rows, size_t count)
 {
     if (count > 0) {
-        struct table table =
+        struct text_table table =
             columns_make_table(columns, rows, count < FEW || table_columns() == TABLE_WIDE ? count : FEW);
         (void)fputc('\n', output());
         table_print(&table, output());

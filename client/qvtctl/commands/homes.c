@@ -23,7 +23,7 @@
 
 typedef Quark__Version__V1__GetHomesResponse homes_response;
 
-static void add_silo_notes(struct table *table, const void *row)
+static void add_silo_notes(struct text_table *table, const void *row)
 {
     const Quark__Version__V1__SiloSlots *silo = row;
     char left[24];
@@ -46,7 +46,7 @@ static void print_moves(const homes_response *answer)
 {
     static const char *const header[] = {"SLOT", "FROM", "TO", "NOTES"};
     static const char *const NOTES[2][2] = {{"", "cancelled"}, {"overdue", "overdue,cancelled"}};
-    struct table table = TABLE_INIT(4);
+    struct text_table table = TABLE_INIT(4);
 
     for (size_t i = 0; i < answer->n_moves; i++) {
         const Quark__Version__V1__SlotMove *move = answer->moves[i];
@@ -58,19 +58,19 @@ static void print_moves(const homes_response *answer)
             table_add_header(&table, header);
         }
         table_add_format(&table, "%" PRIu32, move->slot);
-        table_add(&table, move->from_silo_id);
-        table_add(&table, move->to_silo_id);
+        table_add_text(&table, move->from_silo_id);
+        table_add_text(&table, move->to_silo_id);
         table_add_styled(&table, STYLE_WARNING, "%s", NOTES[move->overdue != 0][move->cancelled != 0]);
     }
     table_print(&table, output());
 }
 
-static void add_obstacles(struct table *table, const homes_response *answer)
+static void add_obstacles(struct text_table *table, const homes_response *answer)
 {
     char address[SHOW_ADDRESS_MAX];
     for (size_t i = 0; i < answer->n_blocked_links; i++) {
         const Quark__Version__V1__BlockedLink *link = answer->blocked_links[i];
-        table_add(table, "blocked");
+        table_add_text(table, "blocked");
         table_add_styled(table, STYLE_WARNING, "from %s to %s at %s: %s", link->from_silo_id, link->to_silo_id,
                          show_address(link->address, link->peer_port, address),
                          move_failure_text((enum proto_move_failure)link->failure));
@@ -78,7 +78,7 @@ static void add_obstacles(struct table *table, const homes_response *answer)
 
     for (size_t i = 0; i < answer->n_silos; i++) {
         if (answer->silos[i]->unsaved > 0) {
-            table_add(table, "saves fail");
+            table_add_text(table, "saves fail");
             table_add_styled(table, STYLE_WARNING,
                              "%s keeps %" PRIu32 " slots; %s moves them, and loses what they have not saved",
                              answer->silos[i]->silo_id, answer->silos[i]->unsaved,
@@ -89,10 +89,10 @@ static void add_obstacles(struct table *table, const homes_response *answer)
 
 static void print_waiting_slots(const homes_response *answer)
 {
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     char left[24];
     if (answer->unheld_slots > 0) {
-        table_add(&table, "without holder");
+        table_add_text(&table, "without holder");
         table_add_styled(&table, STYLE_WARNING, "%" PRIu32 " slots", answer->unheld_slots);
     }
 
@@ -155,11 +155,11 @@ static enum exit_code read_actor_id(const struct invocation *invocation)
     return EXIT_DONE;
 }
 
-static void add_home(struct table *table, const Quark__Version__V1__Home *home)
+static void add_home(struct text_table *table, const Quark__Version__V1__Home *home)
 {
-    table_add(table, "slot");
+    table_add_text(table, "slot");
     table_add_format(table, "%" PRIu32, home->slot);
-    table_add(table, "term");
+    table_add_text(table, "term");
     table_add_format(table, "%" PRIu64, home->term);
     if (home->moving) {
         table_add_pair(table, "moving to",
@@ -172,7 +172,7 @@ static void add_home(struct table *table, const Quark__Version__V1__Home *home)
 static enum exit_code show_actor_location(const void *message)
 {
     const find_response *answer = message;
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     char address[SHOW_ADDRESS_MAX];
     if (answer->home == NULL) {
         return report(EXIT_NOT_FOUND, "the actor type has no homes; %s shows the silos that can serve it",
@@ -215,9 +215,9 @@ const struct command command_actor_locate = {
 static enum exit_code show_actor_move(const void *message)
 {
     const Quark__Version__V1__MoveActorResponse *answer = message;
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     if (answer->home == NULL) {
-        table_add(&table, "from storage");
+        table_add_text(&table, "from storage");
         table_add_format(&table, "%" PRIu32 " slots may move although a save fails", answer->from_storage_slots);
         return table_show(&table);
     }

@@ -12,36 +12,36 @@
 #include "rules/guard/endpoint.h"
 #include "rules/placement_rules.h"
 
-static void add_policy(struct table *table, const policy_message *policy, struct service_lookup *lookup)
+static void add_policy(struct text_table *table, const policy_message *policy, struct service_lookup *lookup)
 {
     char room[12];
     bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
-    table_add(table, policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
+    table_add_text(table, policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
     if (lookup != NULL && policy_effect_ignores_mode(lookup, policy)) {
-        table_add(table, POLICY_MODE_IGNORED);
+        table_add_text(table, POLICY_MODE_IGNORED);
     } else {
         table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
     }
-    table_add(table, show_selector(policy, room));
-    table_add(table, policy->range);
+    table_add_text(table, show_selector(policy, room));
+    table_add_text(table, policy->range);
 
     if (policy->ramp != NULL) {
         table_add_format(table, "%s=%u.%02u%%",
                          show_version(policy->ramp->typed_target_version, policy->ramp->target_version),
                          (unsigned)policy->ramp->basis_points / 100, (unsigned)policy->ramp->basis_points % 100);
     } else {
-        table_add(table, "");
+        table_add_text(table, "");
     }
 
     if (has_min_ready || policy->actor_type[0] == '\0') {
         table_add_format(table, "%u", has_min_ready ? (unsigned)policy->min_ready : PLACEMENT_MIN_READY_DEFAULT);
     } else {
-        table_add(table, SHOW_DEFAULT);
+        table_add_text(table, SHOW_DEFAULT);
     }
-    table_add(table, policy->etag);
+    table_add_text(table, policy->etag);
 }
 
-static void add_rollout(struct table *table, const policy_message *policy, const policy_message *general)
+static void add_rollout(struct text_table *table, const policy_message *policy, const policy_message *general)
 {
     const Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
     struct arena memory;
@@ -49,8 +49,8 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     char room[12], limits[128 + ENDPOINT_PLACES * (sizeof ",tolerate-endpoint=" + ENDPOINT_NAME_MAX)] = "";
 
     if (rollout == NULL) {
-        table_add(table, "");
-        table_add(table, "");
+        table_add_text(table, "");
+        table_add_text(table, "");
         return;
     }
 
@@ -77,7 +77,7 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     }
 
     arena_init(&memory, SIZE_MAX);
-    table_add(table, steps_show(&memory, rollout->steps, rollout->n_steps));
+    table_add_text(table, steps_show(&memory, rollout->steps, rollout->n_steps));
     table_add_format(table, "%s%s%s%s", action, rollout->require_comparison ? ",require-comparison" : "",
                      rollout->keep_current ? ",keep-current" : "", limits);
     arena_deinit(&memory);
@@ -94,7 +94,7 @@ enum exit_code policy_show_table(policy_message *const *policies, size_t count, 
         has_steps = has_steps || policies[i]->rollout != NULL;
     }
 
-    struct table table = TABLE_INIT(has_steps ? 9 : 7);
+    struct text_table table = TABLE_INIT(has_steps ? 9 : 7);
     table_add_header(&table, header);
 
     for (size_t i = 0; i < count; i++) {

@@ -80,7 +80,7 @@ enum exit_code policy_show_sources(struct arena *memory, policy_message in_force
     static const char *const header[] = {"KEY", "VALUE", "FROM"};
     static const char *const sources[] = {
         [SOURCE_OWN] = "own policy", [SOURCE_DEFAULT] = "default policy", [SOURCE_BUILT_IN] = "built in"};
-    struct table table = TABLE_INIT(3);
+    struct text_table table = TABLE_INIT(3);
     struct rollout_settings settings;
     struct policy_difference *keys, *values;
 
@@ -93,23 +93,23 @@ enum exit_code policy_show_sources(struct arena *memory, policy_message in_force
     table_add_header(&table, header);
     for (size_t i = 0; i < count; i++) {
         const enum setting_source source = source_of(&keys[i], own, general);
-        table_add(&table, keys[i].field);
+        table_add_text(&table, keys[i].field);
         if (ignores_mode && strcmp(keys[i].field, "mode") == 0) {
-            table_add(&table, POLICY_MODE_IGNORED);
+            table_add_text(&table, POLICY_MODE_IGNORED);
         } else if (values[i].after != NULL) {
-            table_add(&table, values[i].after);
+            table_add_text(&table, values[i].after);
         } else {
-            table_add(&table, values[i].is_switch ? "false" : "");
+            table_add_text(&table, values[i].is_switch ? "false" : "");
         }
         table_add_format(&table, "%s%s", sources[source], source_suffix(keys[i].field, source, is_service));
     }
 
-    table_add(&table, "etag");
-    table_add(&table, in_force.etag);
+    table_add_text(&table, "etag");
+    table_add_text(&table, in_force.etag);
     if (own != NULL) {
-        table_add(&table, sources[SOURCE_OWN]);
+        table_add_text(&table, sources[SOURCE_OWN]);
     } else {
-        table_add(&table, sources[general != NULL ? SOURCE_DEFAULT : SOURCE_BUILT_IN]);
+        table_add_text(&table, sources[general != NULL ? SOURCE_DEFAULT : SOURCE_BUILT_IN]);
     }
     return table_show(&table);
 }

@@ -37,7 +37,7 @@ static bool is_last_rollout(struct session *session, const rollout_message *roll
 }
 
 /* Adds nothing if GetHomes fails, as it does for a type without homes. */
-static void add_left_behind(struct table *table, struct session *session, const rollout_message *rollout,
+static void add_left_behind(struct text_table *table, struct session *session, const rollout_message *rollout,
                             const rollout_type_message *type)
 {
     const char *version = rollout_target(rollout, type), *why;
@@ -60,11 +60,11 @@ static void add_left_behind(struct table *table, struct session *session, const 
         return;
     }
 
-    table_add(table, "left behind");
+    table_add_text(table, "left behind");
     table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see %s", slots, type->actor_type,
                      version, OWN_ADVICE("homes", .arguments = {qvt_slice_text(type->actor_type)}));
     if (unsaved > 0) {
-        table_add(table, "saves fail");
+        table_add_text(table, "saves fail");
         table_add_styled(
             table, STYLE_WARNING, "in %" PRIu32 " of them; %s moves them, and loses what they have not saved", unsaved,
             OWN_ADVICE("actor move", .arguments = {qvt_slice_text(type->actor_type)}, .flag = "--from-storage"));
@@ -74,7 +74,7 @@ static void add_left_behind(struct table *table, struct session *session, const 
 /* Builds of a service may have the same versions. The tracker's warnings say which of them still have actors. */
 static void print_left_behind(struct session *session, const rollout_message *rollout)
 {
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
         add_left_behind(&table, session, rollout, rollout->actor_types[i]);
     }

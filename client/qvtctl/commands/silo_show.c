@@ -49,7 +49,7 @@ static enum style style_of(const silo_info *silo)
 }
 
 /* Adds the status with its conditions, such as "ACTIVE,suspect". */
-static void add_status(struct table *table, const silo_info *silo, const char *between)
+static void add_status(struct text_table *table, const silo_info *silo, const char *between)
 {
     char room[12];
     bool shares = silo->shares_address_with[0] != '\0';
@@ -58,7 +58,7 @@ static void add_status(struct table *table, const silo_info *silo, const char *b
                      silo->unhealthy ? "unhealthy" : "", shares ? between : "", shares ? "address-shared" : "");
 }
 
-static void add_scheduling(struct table *table, const void *row)
+static void add_scheduling(struct text_table *table, const void *row)
 {
     const silo_info *silo = row;
     char room[12];
@@ -66,7 +66,7 @@ static void add_scheduling(struct table *table, const void *row)
                      show_scheduling((int)silo->scheduling, room));
 }
 
-static void add_address(struct table *table, const void *row)
+static void add_address(struct text_table *table, const void *row)
 {
     const silo_info *silo = row;
     char address[SHOW_ADDRESS_MAX], port[sizeof ":4294967295"];
@@ -76,39 +76,39 @@ static void add_address(struct table *table, const void *row)
 
 /* ---- silo get ---- */
 
-static void add_lease(struct table *table, const silo_info *silo)
+static void add_lease(struct text_table *table, const silo_info *silo)
 {
     char total[24], left[24];
     if (silo->lease_ttl == NULL) {
         return;
     }
 
-    table_add(table, "lease");
+    table_add_text(table, "lease");
     if (silo->_lease_remaining_ms_case != QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET) {
         table_add_format(table, "%s, %s left", show_duration(silo->lease_ttl, total),
                          show_milliseconds(silo->lease_remaining_ms, left));
     } else {
-        table_add(table, show_duration(silo->lease_ttl, total));
+        table_add_text(table, show_duration(silo->lease_ttl, total));
     }
 }
 
-static void add_health(struct table *table, const Quark__Version__V1__Health *health)
+static void add_health(struct text_table *table, const Quark__Version__V1__Health *health)
 {
     if (health != NULL) {
-        table_add(table, "health");
+        table_add_text(table, "health");
         table_add_format(table, "score %.0f: cpu %.0f%%, memory %.0f%%, latency %.0f ms", health->score,
                          health->cpu_percent, health->memory_percent, health->latency_ms);
     }
 }
 
-static void add_recent_calls(struct table *table, const Quark__Version__V1__RecentCalls *recent)
+static void add_recent_calls(struct text_table *table, const Quark__Version__V1__RecentCalls *recent)
 {
     if (recent == NULL) {
         return;
     }
 
     const uint64_t calls = recent->ok + recent->failed;
-    table_add(table, "calls");
+    table_add_text(table, "calls");
     if (recent->failed == 0) {
         table_add_format(table, "%" PRIu64 " in the last minute, 0 failed", calls);
     } else {
@@ -117,16 +117,17 @@ static void add_recent_calls(struct table *table, const Quark__Version__V1__Rece
     }
 
     if (recent->silences > 0) {
-        table_add(table, "no answer");
+        table_add_text(table, "no answer");
         table_add_styled(table, STYLE_WARNING, "%" PRIu64 " %s of callers in the last minute", recent->silences,
                          recent->silences == 1 ? "report" : "reports");
     }
 }
 
-static void add_type(struct table *table, const char *actor_type, const Quark__Version__V1__AssemblyVersionInfo *info)
+static void add_type(struct text_table *table, const char *actor_type,
+                     const Quark__Version__V1__AssemblyVersionInfo *info)
 {
     char room[12];
-    table_add(table, "serves");
+    table_add_text(table, "serves");
     if (info == NULL || (int)info->homed == HOMED_UNSPECIFIED) {
         table_add_format(table, "%s %s", actor_type, show_type_version(info));
     } else {
@@ -135,21 +136,21 @@ static void add_type(struct table *table, const char *actor_type, const Quark__V
     }
 }
 
-static void add_head(struct table *table, const silo_info *silo)
+static void add_head(struct text_table *table, const silo_info *silo)
 {
     char crashed_at[SHOW_TIME_MAX];
     table_add_pair(table, "silo", silo->silo_id);
-    table_add(table, "status");
+    table_add_text(table, "status");
     add_status(table, silo, ", ");
-    table_add(table, "scheduling");
+    table_add_text(table, "scheduling");
     add_scheduling(table, silo);
 
-    table_add(table, "address");
+    table_add_text(table, "address");
     add_address(table, silo);
     table_add_pair(table, "displaced by", silo->displaced_by);
     table_add_pair(table, "shares address with", silo->shares_address_with);
 
-    table_add(table, "incarnation");
+    table_add_text(table, "incarnation");
     table_add_format(table, "%" PRIu64, silo->incarnation);
     table_add_pair(table, "last crash", show_time(silo->crashed_at, crashed_at));
     add_lease(table, silo);
@@ -157,7 +158,7 @@ static void add_head(struct table *table, const silo_info *silo)
 
 enum exit_code silo_show(const silo_info *silo)
 {
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     if (silo == NULL) {
         return EXIT_NOT_FOUND;
     }
@@ -169,7 +170,7 @@ enum exit_code silo_show(const silo_info *silo)
     table_add_pair(&table, "build", silo->build_id);
 
     for (size_t i = 0; i < silo->n_labels; i++) {
-        table_add(&table, "label");
+        table_add_text(&table, "label");
         table_add_format(&table, "%s=%s", silo->labels[i]->key, silo->labels[i]->value);
     }
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
@@ -216,7 +217,7 @@ static const struct flag list_flags[] = {
     {.name = NULL},
 };
 
-static void add_short_status(struct table *table, const void *row)
+static void add_short_status(struct text_table *table, const void *row)
 {
     add_status(table, row, ",");
 }
@@ -240,7 +241,7 @@ static void list_bare_versions(const silo_info *silo, char *out, size_t size)
 }
 
 /* "Cart=1.0.0,Order=2.1.0" */
-static void add_versions(struct table *table, const void *row)
+static void add_versions(struct text_table *table, const void *row)
 {
     const silo_info *silo = row;
     char *text;
@@ -268,7 +269,7 @@ static void add_versions(struct table *table, const void *row)
 static struct session *list_session;
 static const Quark__Version__V1__ListServicesResponse *services; /* NULL: not known */
 
-static void add_standing(struct table *table, const void *row)
+static void add_standing(struct text_table *table, const void *row)
 {
     const uint64_t key = silo_build_key(row);
 
@@ -280,7 +281,7 @@ static void add_standing(struct table *table, const void *row)
             }
         }
     }
-    table_add(table, services == NULL ? "?" : "");
+    table_add_text(table, services == NULL ? "?" : "");
 }
 
 /* A terminal has little room, so build and standing replace the heartbeat there if some silo has a service. */

@@ -219,10 +219,10 @@ const struct command command_snapshot_save = {
 /* ---- snapshot show ---- */
 
 /* "policy Order", "default policy", "silo orders-1" as a cell. */
-static void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKind kind, const char *key)
+static void snapshot_show_name(struct text_table *table, Quark__Version__V1__RecordKind kind, const char *key)
 {
     if ((int)kind == RECORD_KIND_POLICY && key[0] == '\0') {
-        table_add(table, "default policy");
+        table_add_text(table, "default policy");
         return;
     }
 
@@ -236,7 +236,7 @@ static void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKi
     }
 }
 
-static void add_policy(struct table *table, const Quark__Version__V1__Policy *policy)
+static void add_policy(struct text_table *table, const Quark__Version__V1__Policy *policy)
 {
     char mode[12];
     char selector[12];
@@ -246,7 +246,7 @@ static void add_policy(struct table *table, const Quark__Version__V1__Policy *po
                      all ? "" : show_selector(policy, selector));
 }
 
-static void add_service(struct table *table, const Quark__Version__V1__Service *service)
+static void add_service(struct text_table *table, const Quark__Version__V1__Service *service)
 {
     const Quark__Version__V1__Build *current = service->n_builds == 0 ? NULL : service->builds[0];
     size_t rejected = 0;
@@ -263,12 +263,12 @@ static void add_service(struct table *table, const Quark__Version__V1__Service *
     table_add_format(table, "current %s, %zu rejected", name, rejected);
 }
 
-static void add_value(struct table *table, const Quark__Version__V1__Record *record)
+static void add_value(struct text_table *table, const Quark__Version__V1__Record *record)
 {
     char room[12];
     switch (record->value_case) {
     case QUARK__VERSION__V1__RECORD__VALUE_SILO:
-        table_add(table, show_scheduling((int)record->silo->scheduling, room));
+        table_add_text(table, show_scheduling((int)record->silo->scheduling, room));
         break;
     case QUARK__VERSION__V1__RECORD__VALUE_POLICY: add_policy(table, record->policy); break;
     case QUARK__VERSION__V1__RECORD__VALUE_SETTING: table_add_format(table, "%" PRIu64, record->setting->number); break;
@@ -278,14 +278,14 @@ static void add_value(struct table *table, const Quark__Version__V1__Record *rec
                          record->actor_type->state_floor);
         break;
     case QUARK__VERSION__V1__RECORD__VALUE_SERVICE: add_service(table, record->service); break;
-    default: table_add(table, ""); break;
+    default: table_add_text(table, ""); break;
     }
 }
 
 static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot)
 {
     static const char *const header[] = {"RECORD", "VALUE", "SET", "WHO", "WHY"};
-    struct table table = TABLE_INIT(5);
+    struct text_table table = TABLE_INIT(5);
     char time[SHOW_TIME_MAX];
     table_add_header(&table, header);
 
@@ -294,9 +294,9 @@ static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot
         if (item->record != NULL) {
             snapshot_show_name(&table, item->record->kind, item->record->key);
             add_value(&table, item->record);
-            table_add(&table, show_time(item->time, time));
-            table_add(&table, item->who);
-            table_add(&table, item->why);
+            table_add_text(&table, show_time(item->time, time));
+            table_add_text(&table, item->who);
+            table_add_text(&table, item->why);
         }
     }
 
@@ -396,12 +396,12 @@ static size_t count(const Quark__Version__V1__RestoreReport *report, Quark__Vers
 static enum exit_code show_report(const restore_response *answer)
 {
     const Quark__Version__V1__RestoreReport *report = answer->report;
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     for (size_t i = 0; i < report->n_records; i++) {
         const Quark__Version__V1__RestoredRecord *record = report->records[i];
         if ((int)record->outcome != RESTORE_OUTCOME_UNCHANGED) {
             snapshot_show_name(&table, record->kind, record->key);
-            table_add(&table, describe(record));
+            table_add_text(&table, describe(record));
         }
     }
 

@@ -147,7 +147,7 @@ static enum style style_of(int result)
 
 typedef Quark__Version__V1__StopCheckRow stop_row;
 
-static void add_result(struct table *table, const void *result)
+static void add_result(struct text_table *table, const void *result)
 {
     char room[12];
     const int value = *(const int *)result;
@@ -155,7 +155,7 @@ static void add_result(struct table *table, const void *result)
                      show_enum(&quark__version__v1__stop_result__descriptor, value, room));
 }
 
-static void add_version(struct table *table, const void *message)
+static void add_version(struct text_table *table, const void *message)
 {
     const stop_row *row = message;
     const bool has_version = row->version[0] != '\0', has_range = row->range[0] != '\0';
@@ -163,18 +163,19 @@ static void add_version(struct table *table, const void *message)
                      has_version && has_range ? " " : "", row->range);
 }
 
-static void add_mode(struct table *table, const void *mode)
+static void add_mode(struct text_table *table, const void *mode)
 {
     char room[12];
     const int value = *(const int *)mode;
-    table_add(table, value == 0 ? "" : show_enum(&quark__version__v1__compatibility_mode__descriptor, value, room));
+    table_add_text(table,
+                   value == 0 ? "" : show_enum(&quark__version__v1__compatibility_mode__descriptor, value, room));
 }
 
-static void add_callers(struct table *table, const void *message)
+static void add_callers(struct text_table *table, const void *message)
 {
     const stop_row *row = message;
     if (row->assumed) {
-        table_add(table, "nobody yet");
+        table_add_text(table, "nobody yet");
     } else {
         show_callers(table, row->callers, row->n_callers);
     }
@@ -193,19 +194,19 @@ static const struct column stop_columns[] = {
 
 void stop_show(const stop_answer *answer)
 {
-    struct table verdict = TABLE_INIT(1), reasons = TABLE_INIT(1);
+    struct text_table verdict = TABLE_INIT(1), reasons = TABLE_INIT(1);
     add_result(&verdict, &answer->result);
     table_print(&verdict, stdout);
     if (answer->n_rows == 0) {
         return;
     }
 
-    struct table table = columns_make_table(stop_columns, answer->rows, answer->n_rows);
+    struct text_table table = columns_make_table(stop_columns, answer->rows, answer->n_rows);
     table_print(&table, stdout);
 
     for (size_t i = 0; i < answer->n_rows; i++) {
         if (answer->rows[i]->why[0] != '\0') {
-            table_add(&reasons, answer->rows[i]->why);
+            table_add_text(&reasons, answer->rows[i]->why);
         }
     }
     table_print(&reasons, stdout);

@@ -308,10 +308,10 @@ static enum exit_code show_record(const redisReply *reply, const char *field)
     return code;
 }
 
-static void add_row(struct table *table, const char *name, const redisReply *value)
+static void add_row(struct text_table *table, const char *name, const redisReply *value)
 {
-    table_add(table, name);
-    table_add(table, value->str != NULL ? value->str : "");
+    table_add_text(table, name);
+    table_add_text(table, value->str != NULL ? value->str : "");
 }
 
 /* Prints the fields under their names in Redis. */
@@ -324,7 +324,7 @@ static enum exit_code show_log_json(redisReply *const *fields)
 
 static enum exit_code show_log(const struct settings *settings, const redisReply *reply, const char *key)
 {
-    struct table table = TABLE_INIT(2);
+    struct text_table table = TABLE_INIT(2);
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 4 || reply->element[0]->str == NULL) {
         return report(EXIT_NOT_FOUND, "there is no cluster in %s", key);
     }

@@ -31,7 +31,7 @@ static const char *name_votes(const rollout_message *rollout, const endpoint_mes
     return finding_failed_words(rollout->decision);
 }
 
-static void add_votes(struct table *table, const rollout_message *rollout, const endpoint_message *row,
+static void add_votes(struct text_table *table, const rollout_message *rollout, const endpoint_message *row,
                       const Quark__Version__V1__VoteCounts *counts)
 {
     char text[256] = "";
@@ -51,23 +51,23 @@ static void add_votes(struct table *table, const rollout_message *rollout, const
                               row->first_answers ? " for the first answer" : "");
         }
     }
-    table_add(table, text);
+    table_add_text(table, text);
 }
 
 static void print_rows(const rollout_message *rollout, endpoint_message *const *rows, size_t count)
 {
     static const char *const header[] = {"ENDPOINT", "OLD", "NEW", "NOTE"};
-    struct table table = TABLE_INIT(4);
+    struct text_table table = TABLE_INIT(4);
     table_add_header(&table, header);
 
     for (size_t i = 0; i < count; i++) {
-        table_add(&table, rows[i]->endpoint);
+        table_add_text(&table, rows[i]->endpoint);
         add_votes(&table, rollout, rows[i], rows[i]->current);
         add_votes(&table, rollout, rows[i], rows[i]->target);
         if (rows[i]->tolerated) {
-            table_add(&table, "tolerated");
+            table_add_text(&table, "tolerated");
         } else {
-            table_add(&table, rows[i]->unseen ? "few votes" : "");
+            table_add_text(&table, rows[i]->unseen ? "few votes" : "");
         }
     }
     table_print(&table, output());
@@ -114,16 +114,16 @@ static bool was_never_called(const rollout_message *rollout, const char *endpoin
     return false;
 }
 
-static void add_unseen_row(struct table *table, const rollout_message *rollout, const char *name, bool had_none)
+static void add_unseen_row(struct text_table *table, const rollout_message *rollout, const char *name, bool had_none)
 {
     const struct finding_words words = finding_words(rollout);
-    table_add(table, "not seen");
+    table_add_text(table, "not seen");
     table_add_styled(table, STYLE_WARNING, "%s was busy on the old build, but had %s %s on the new one%s", name,
                      had_none ? "no" : "too few", had_none ? words.calls : words.actors,
                      had_none ? "" : " before 100%");
 }
 
-void rollout_add_unseen(struct table *table, const rollout_message *rollout)
+void rollout_add_unseen(struct text_table *table, const rollout_message *rollout)
 {
     for (size_t i = 0; i < rollout->n_unseen_types; i++) {
         add_unseen_row(table, rollout, rollout->unseen_types[i], true);

@@ -11,6 +11,6 @@ void rollout_print_endpoints(const rollout_answer *answer);
 void rollout_print_endpoint(const rollout_message *rollout, const char *endpoint);
 
 /* Adds rows of two cells that name the busy types and endpoints which the guard could not judge. */
-void rollout_add_unseen(struct table *table, const rollout_message *rollout);
+void rollout_add_unseen(struct text_table *table, const rollout_message *rollout);
 
 #endif

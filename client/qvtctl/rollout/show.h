@@ -6,7 +6,7 @@
 #include "client/qvtctl/rollout/messages.h"
 
 /* Adds a cell with the standing. */
-void build_add_standing(struct table *table, Quark__Version__V1__Standing standing);
+void build_add_standing(struct text_table *table, Quark__Version__V1__Standing standing);
 
 /* Prints a row for each actor type of each rollout, or one row for its service. On a terminal, a rollout with many
  * types gets one row. `kept` has the result of rollout_kept_share for each rollout. */
@@ -30,7 +30,7 @@ enum exit_code rollout_show_answer(const struct session *session, const rollout_
 
 /* Adds a cell with the types and their targets: "Order 2.0.0, Cart 2.1.0 and 7 more". A service has its name and build
  * there. */
-void rollout_add_targets(struct table *table, const rollout_message *rollout);
+void rollout_add_targets(struct text_table *table, const rollout_message *rollout);
 
 /* As rollout_show_written. The share of a rejected target is the one that it really keeps. */
 enum exit_code rollout_show_controlled(const control_answer *answer, const char *actor_type);

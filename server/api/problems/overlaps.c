@@ -147,7 +147,7 @@ static void add_overlap(void *data, const struct service_overlap *overlap)
                               .subject = later->name,
                               .details = {"services", .arguments = {later->name}}};
     if (search->commands < COMMANDS_MAX && problems_will_list(problems, &problem) &&
-        overlap_is_whole(problems->mirror, overlap)) {
+        overlap_original_has_all_types(problems->mirror, overlap)) {
         search->commands++;
         advise_removal(problems, &problem, overlap);
     }

@@ -54,7 +54,7 @@ static bool has_all_types(const struct mirror *mirror, const struct service_offe
     return true;
 }
 
-bool overlap_is_whole(const struct mirror *mirror, const struct service_overlap *overlap)
+bool overlap_original_has_all_types(const struct mirror *mirror, const struct service_overlap *overlap)
 {
     return overlap->original.silos->set->silos.healthy > 0 &&
            has_all_types(mirror, &overlap->original, &overlap->later);
@@ -182,7 +182,7 @@ static void keep_original(void *data, const struct service_overlap *overlap)
 {
     struct original_search *search = data;
     if (qvt_slice_equal(overlap->later.service->name, search->service) && overlap_is_evident(search->mirror, overlap) &&
-        overlap_is_whole(search->mirror, overlap)) {
+        overlap_original_has_all_types(search->mirror, overlap)) {
         search->found = overlap->original.service;
     }
 }

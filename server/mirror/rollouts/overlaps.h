@@ -41,7 +41,7 @@ bool overlap_has_like_types(const struct mirror *mirror, const struct service_ov
 bool overlap_is_evident(const struct mirror *mirror, const struct service_overlap *overlap);
 
 /* Whether the original has a healthy silo with all types of the later service. */
-bool overlap_is_whole(const struct mirror *mirror, const struct service_overlap *overlap);
+bool overlap_original_has_all_types(const struct mirror *mirror, const struct service_overlap *overlap);
 
 /* Returns the original of an evident and whole overlap of this service. NULL: there is none, or there was no memory. */
 const struct mirror_service *mirror_find_original(const struct mirror *mirror, qvt_slice service);

@@ -5,22 +5,22 @@
 #include "base/check.h"
 #include "client/qvtctl/cli/output/show.h"
 
-static void add_value(struct table *table, const ProtobufCFieldDescriptor *field, const void *value)
+static void add_value(struct text_table *table, const ProtobufCFieldDescriptor *field, const void *value)
 {
     char room[SHOW_TIME_MAX];
     switch (field->type) {
-    case PROTOBUF_C_TYPE_STRING: table_add(table, *(char *const *)value); break;
+    case PROTOBUF_C_TYPE_STRING: table_add_text(table, *(char *const *)value); break;
     case PROTOBUF_C_TYPE_UINT32: table_add_format(table, "%" PRIu32, *(const uint32_t *)value); break;
     case PROTOBUF_C_TYPE_UINT64: table_add_format(table, "%" PRIu64, *(const uint64_t *)value); break;
-    case PROTOBUF_C_TYPE_BOOL: table_add(table, *(const protobuf_c_boolean *)value ? "yes" : ""); break;
-    case PROTOBUF_C_TYPE_ENUM: table_add(table, show_enum(field->descriptor, *(const int *)value, room)); break;
+    case PROTOBUF_C_TYPE_BOOL: table_add_text(table, *(const protobuf_c_boolean *)value ? "yes" : ""); break;
+    case PROTOBUF_C_TYPE_ENUM: table_add_text(table, show_enum(field->descriptor, *(const int *)value, room)); break;
     default:
         QVT_ASSERT(field->descriptor == &google__protobuf__timestamp__descriptor);
-        table_add(table, show_time(*(const void *const *)value, room));
+        table_add_text(table, show_time(*(const void *const *)value, room));
     }
 }
 
-static void add_cell(struct table *table, const struct column *column, const ProtobufCMessage *row)
+static void add_cell(struct text_table *table, const struct column *column, const ProtobufCMessage *row)
 {
     if (column->field == NULL) {
         column->cell(table, row);
@@ -38,12 +38,12 @@ static void add_cell(struct table *table, const struct column *column, const Pro
     }
 }
 
-void columns_add_age(struct table *table, const void *time)
+void columns_add_age(struct text_table *table, const void *time)
 {
     table_add_age(table, *(const void *const *)time);
 }
 
-struct table columns_make_table(const struct column *columns, const void *rows, size_t count)
+struct text_table columns_make_table(const struct column *columns, const void *rows, size_t count)
 {
     const struct column *shown[TABLE_COLUMNS_MAX];
     const char *header[TABLE_COLUMNS_MAX];
@@ -56,7 +56,7 @@ struct table columns_make_table(const struct column *columns, const void *rows, 
         }
     }
 
-    struct table table = TABLE_INIT(width);
+    struct text_table table = TABLE_INIT(width);
     for (size_t i = 0; i < width; i++) {
         table.spare[i] = shown[i]->spare;
     }
@@ -72,6 +72,6 @@ struct table columns_make_table(const struct column *columns, const void *rows, 
 
 enum exit_code columns_show(const struct column *columns, const void *rows, size_t count)
 {
-    struct table table = columns_make_table(columns, rows, count);
+    struct text_table table = columns_make_table(columns, rows, count);
     return table_show(&table);
 }

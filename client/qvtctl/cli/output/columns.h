@@ -11,16 +11,16 @@ struct column {
     const char *field;  /* a field of the row's message; NULL: `cell` gets the whole row */
     /* Adds the cell for the field's value. NULL: a text, a number, an enum or a time shows as it is, and a bool as
      * "yes". */
-    void (*cell)(struct table *table, const void *value);
+    void (*cell)(struct text_table *table, const void *value);
     unsigned views; /* which of the IN_ views have the column; 0: all */
-    unsigned spare; /* as in struct table; 0: no terminal leaves the column out */
+    unsigned spare; /* as in struct text_table; 0: no terminal leaves the column out */
 };
 
 /* A `cell` for a time: how long ago it was. */
-void columns_add_age(struct table *table, const void *time);
+void columns_add_age(struct text_table *table, const void *time);
 
 /* Returns a table with the header, and a row for each message. rows: an array of pointers to messages. */
-struct table columns_make_table(const struct column *columns, const void *rows, size_t count);
+struct text_table columns_make_table(const struct column *columns, const void *rows, size_t count);
 
 /* Prints that table with table_show. */
 enum exit_code columns_show(const struct column *columns, const void *rows, size_t count);

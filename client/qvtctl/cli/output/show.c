@@ -110,7 +110,7 @@ const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
 
 #define CALLERS_SHOWN 5
 
-void show_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count)
+void show_callers(struct text_table *table, Quark__Version__V1__Caller *const *callers, size_t count)
 {
     char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 80)] = "";
     char room[12];
@@ -129,13 +129,13 @@ void show_callers(struct table *table, Quark__Version__V1__Caller *const *caller
     if (count > CALLERS_SHOWN) {
         (void)snprintf(text + len, sizeof text - len, " and %zu more", count - CALLERS_SHOWN);
     }
-    table_add(table, text);
+    table_add_text(table, text);
 }
 
-void show_add_warnings(struct table *table, char *const *warnings, size_t count)
+void show_add_warnings(struct text_table *table, char *const *warnings, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        table_add(table, "warning");
+        table_add_text(table, "warning");
         table_add_styled(table, STYLE_WARNING, "%s", warnings[i]);
     }
 }

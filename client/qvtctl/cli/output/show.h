@@ -31,7 +31,7 @@ const char *show_version(const char *typed, const char *version);
 const char *show_type_version(const Quark__Version__V1__AssemblyVersionInfo *info);
 
 /* "checkout-1 (120), web (3) and 4 more" as a cell. */
-void show_callers(struct table *table, Quark__Version__V1__Caller *const *callers, size_t count);
+void show_callers(struct text_table *table, Quark__Version__V1__Caller *const *callers, size_t count);
 
 #define SHOW_ADDRESS_MAX 512
 #define SHOW_TIME_MAX 32
@@ -47,6 +47,6 @@ const char *show_duration(const Google__Protobuf__Duration *duration, char *room
 const char *show_time(const Google__Protobuf__Timestamp *time, char *room);
 
 /* Adds a row for each warning to a table of two columns. */
-void show_add_warnings(struct table *table, char *const *warnings, size_t count);
+void show_add_warnings(struct text_table *table, char *const *warnings, size_t count);
 
 #endif

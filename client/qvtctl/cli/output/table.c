@@ -42,7 +42,7 @@ static void append_escaped(struct buf *cells, const char *text)
     cells->data[cells->len++] = '\0';
 }
 
-static void add(struct table *table, struct cell cell)
+static void add(struct text_table *table, struct cell cell)
 {
     if (buf_reserve(&table->cells, 1) != QVT_OK) {
         command_end_without_memory();
@@ -55,26 +55,26 @@ static void add(struct table *table, struct cell cell)
     table->cell_count++;
 }
 
-void table_add(struct table *table, const char *text)
+void table_add_text(struct text_table *table, const char *text)
 {
     add(table, (struct cell){.text = text});
 }
 
-void table_add_with_essence(struct table *table, const char *text, const char *essence)
+void table_add_with_essence(struct text_table *table, const char *text, const char *essence)
 {
     add(table, (struct cell){.text = text, .essence = essence});
 }
 
-static void add_format(struct table *table, enum style style, const char *format, va_list list) QVT_PRINTF(3, 0);
+static void add_format(struct text_table *table, enum style style, const char *format, va_list list) QVT_PRINTF(3, 0);
 
-static void add_format(struct table *table, enum style style, const char *format, va_list list)
+static void add_format(struct text_table *table, enum style style, const char *format, va_list list)
 {
     char *text = output_make_text(format, list);
     add(table, (struct cell){.style = style, .text = text});
     free(text);
 }
 
-void table_add_format(struct table *table, const char *format, ...)
+void table_add_format(struct text_table *table, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
@@ -82,7 +82,7 @@ void table_add_format(struct table *table, const char *format, ...)
     va_end(list);
 }
 
-void table_add_styled(struct table *table, enum style style, const char *format, ...)
+void table_add_styled(struct text_table *table, enum style style, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
@@ -90,7 +90,7 @@ void table_add_styled(struct table *table, enum style style, const char *format,
     va_end(list);
 }
 
-void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
+void table_add_age(struct text_table *table, const Google__Protobuf__Timestamp *time)
 {
     static const struct {
         int64_t below; /* in seconds */
@@ -100,7 +100,7 @@ void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
     char text[24], sorted_by[24];
     size_t i = 0;
     if (time == NULL) {
-        table_add(table, "");
+        table_add_text(table, "");
         return;
     }
 
@@ -115,7 +115,7 @@ void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
     add(table, (struct cell){.text = text, .sorted_by = sorted_by});
 }
 
-void table_add_header(struct table *table, const char *const *names)
+void table_add_header(struct text_table *table, const char *const *names)
 {
     table->is_list = true;
     for (size_t i = 0; i < table->columns; i++) {
@@ -123,11 +123,11 @@ void table_add_header(struct table *table, const char *const *names)
     }
 }
 
-void table_add_pair(struct table *table, const char *name, const char *text)
+void table_add_pair(struct text_table *table, const char *name, const char *text)
 {
     if (text != NULL && text[0] != '\0') {
-        table_add(table, name);
-        table_add(table, text);
+        table_add_text(table, name);
+        table_add_text(table, text);
     }
 }
 
@@ -162,7 +162,7 @@ bool table_has_names_only(void)
 /* ---- cells ---- */
 
 /* Returns the cells in the order of the table. The caller frees them. */
-static struct cell *list_cells(const struct table *table)
+static struct cell *list_cells(const struct text_table *table)
 {
     struct cell *cells = calloc(table->cell_count + 1, sizeof *cells);
     const char *at = (const char *)table->cells.data;
@@ -218,7 +218,7 @@ static size_t width_of(const char *text)
 
 /* ---- columns ---- */
 
-static void measure(const struct table *table, const struct cell *cells, size_t widths[TABLE_COLUMNS_MAX])
+static void measure(const struct text_table *table, const struct cell *cells, size_t widths[TABLE_COLUMNS_MAX])
 {
     for (size_t i = 0; i < table->cell_count; i++) {
         size_t width = width_of(cells[i].text);
@@ -239,7 +239,7 @@ static size_t columns_of(FILE *out)
 }
 
 /* How wide a line is if no column is wider than `most`. A column that is left out has the width 0. */
-static size_t line_width(const struct table *table, const size_t *widths, size_t most)
+static size_t line_width(const struct text_table *table, const size_t *widths, size_t most)
 {
     size_t all = 0;
     for (size_t i = 0; i < table->columns; i++) {
@@ -250,7 +250,7 @@ static size_t line_width(const struct table *table, const size_t *widths, size_t
     return all - BETWEEN;
 }
 
-static void leave_out_spare(const struct table *table, size_t widths[TABLE_COLUMNS_MAX], size_t columns)
+static void leave_out_spare(const struct text_table *table, size_t widths[TABLE_COLUMNS_MAX], size_t columns)
 {
     for (unsigned spare = TABLE_COLUMNS_MAX; spare > 0; spare--) {
         for (size_t i = 0; i < table->columns; i++) {
@@ -263,7 +263,7 @@ static void leave_out_spare(const struct table *table, size_t widths[TABLE_COLUM
 
 /* Returns the widest column that may shrink, or SIZE_MAX. A column may shrink if it is not `spared`, and is wider than
  * both `least` and its header. */
-static size_t find_widest(const struct table *table, const struct cell *header, const size_t *widths, size_t least,
+static size_t find_widest(const struct text_table *table, const struct cell *header, const size_t *widths, size_t least,
                           size_t spared)
 {
     size_t widest = SIZE_MAX;
@@ -278,7 +278,7 @@ static size_t find_widest(const struct table *table, const struct cell *header, 
 
 /* Takes from the widest column until the lines fit. The names of what is listed come last, because people copy them.
  * Returns whether a text is cut. */
-static bool narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
+static bool narrow(const struct text_table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
                    size_t columns)
 {
     leave_out_spare(table, widths, columns);
@@ -320,7 +320,7 @@ static int compare(const void *a, const void *b)
 }
 
 /* Returns the rows, sorted by `column` unless that is SIZE_MAX. The caller frees them. */
-static struct row *list_rows(const struct table *table, const struct cell *cells, size_t column, size_t *count)
+static struct row *list_rows(const struct text_table *table, const struct cell *cells, size_t column, size_t *count)
 {
     *count = table->cell_count / table->columns;
     struct row *rows = calloc(*count + 1, sizeof *rows);
@@ -367,7 +367,7 @@ static void print_cell(const struct cell *cell, size_t columns, bool is_last, bo
     fprintf(out, "%s%*s", style_end(style), is_last ? 0 : (int)(columns - width + BETWEEN), "");
 }
 
-static void print_names(const struct table *table, const struct row *rows, size_t count, FILE *out)
+static void print_names(const struct text_table *table, const struct row *rows, size_t count, FILE *out)
 {
     const char *last = NULL;
     for (size_t i = 1; i < count; i++) {
@@ -379,7 +379,7 @@ static void print_names(const struct table *table, const struct row *rows, size_
     }
 }
 
-static void print_rows(const struct table *table, const struct cell *cells, const struct row *rows, size_t count,
+static void print_rows(const struct text_table *table, const struct cell *cells, const struct row *rows, size_t count,
                        FILE *out)
 {
     size_t widths[TABLE_COLUMNS_MAX] = {0};
@@ -404,7 +404,7 @@ static void print_rows(const struct table *table, const struct cell *cells, cons
 /* ---- tables ---- */
 
 /* Texts are UTF-8, whatever the user's locale is. Frees the table. */
-static void print(struct table *table, size_t sorted_column, bool has_names_only, FILE *out)
+static void print(struct text_table *table, size_t sorted_column, bool has_names_only, FILE *out)
 {
     QVT_ASSERT(table->columns > 0 && table->columns <= TABLE_COLUMNS_MAX);
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
@@ -428,13 +428,13 @@ static void print(struct table *table, size_t sorted_column, bool has_names_only
     }
 }
 
-void table_print(struct table *table, FILE *out)
+void table_print(struct text_table *table, FILE *out)
 {
     print(table, SIZE_MAX, false, out);
 }
 
 /* False: there is no such column, which was reported. */
-static bool find_column(const struct table *table, const char *name, size_t *column)
+static bool find_column(const struct text_table *table, const char *name, size_t *column)
 {
     struct cell *cells = list_cells(table);
     char names[256] = "";
@@ -450,7 +450,7 @@ static bool find_column(const struct table *table, const char *name, size_t *col
     return *column < table->columns;
 }
 
-enum exit_code table_show(struct table *table)
+enum exit_code table_show(struct text_table *table)
 {
     size_t column = SIZE_MAX;
     if (table->is_list && view.sort_by != NULL && !find_column(table, view.sort_by, &column)) {

@@ -14,7 +14,7 @@
 #define TABLE_COLUMNS_MAX 12
 
 /* Start from TABLE_INIT. */
-struct table {
+struct text_table {
     size_t columns;
     struct buf cells; /* row after row, the header first; each is a style and the three texts of a cell */
     size_t cell_count;
@@ -50,29 +50,29 @@ enum table_columns table_columns(void);
 bool table_has_names_only(void);
 
 /* Adds the next cell; an empty text shows as "-". */
-void table_add(struct table *table, const char *text);
-void table_add_format(struct table *table, const char *format, ...) QVT_PRINTF(2, 3);
+void table_add_text(struct text_table *table, const char *text);
+void table_add_format(struct text_table *table, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* As table_add_format, with a colour where the output has colours. */
-void table_add_styled(struct table *table, enum style style, const char *format, ...) QVT_PRINTF(3, 4);
+void table_add_styled(struct text_table *table, enum style style, const char *format, ...) QVT_PRINTF(3, 4);
 
 /* Adds a text with its essence, such as the port of an address. If the text is cut, the essence follows the "…". */
-void table_add_with_essence(struct table *table, const char *text, const char *essence);
+void table_add_with_essence(struct text_table *table, const char *text, const char *essence);
 
 /* Adds how long ago that was, "5m"; "-" for NULL. */
-void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time);
+void table_add_age(struct text_table *table, const Google__Protobuf__Timestamp *time);
 
 /* Adds the header: as many names as there are columns. */
-void table_add_header(struct table *table, const char *const *names);
+void table_add_header(struct text_table *table, const char *const *names);
 
 /* Adds a row with a name and a text, unless the text is empty. */
-void table_add_pair(struct table *table, const char *name, const char *text);
+void table_add_pair(struct text_table *table, const char *name, const char *text);
 
 /* Prints and frees. */
-void table_print(struct table *table, FILE *out);
+void table_print(struct text_table *table, FILE *out);
 
 /* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: spare columns are
  * left out, and texts are cut at a "…". USAGE: there is no column to sort by. */
-enum exit_code table_show(struct table *table);
+enum exit_code table_show(struct text_table *table);
 
 #endif
