@@ -1,6 +1,7 @@
 /* Warns if a write creates a cluster beside an existing one, because the cluster's name may be mistyped.
  *
- * The evidence is the tracker's list of clusters, which has only those that the token may read. Each function waits for it for at most a second. Without the list, there is no warning. */
+ * The evidence is the tracker's list of clusters, which has only those that the token may read. Each function waits for
+ * it for at most a second. Without the list, there is no warning. */
 #ifndef QVT_CLIENT_QVTCTL_CLI_NEW_CLUSTER_H
 #define QVT_CLIENT_QVTCTL_CLI_NEW_CLUSTER_H
 

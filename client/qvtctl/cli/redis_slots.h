@@ -4,7 +4,8 @@
 
 #include "client/qvtctl/cli/redis_link.h"
 
-/* Returns the IP address of the slot's master. Redis gives it in the node's details if it prefers host names. The text lives in `slots`. NULL: the answer is NULL or an error, or it has no such address. */
+/* Returns the IP address of the slot's master. Redis gives it in the node's details if it prefers host names. The text
+ * lives in `slots`. NULL: the answer is NULL or an error, or it has no such address. */
 const char *redis_slots_find_ip(const redisReply *slots, long slot);
 
 #endif

@@ -11,7 +11,8 @@
 
 #include "base/entropy.h"
 
-/* mkstemp takes no mode, so it could not apply the umask to one. O_EXCL refuses a link that somebody has put in the way. */
+/* mkstemp takes no mode, so it could not apply the umask to one. O_EXCL refuses a link that somebody has put in the
+ * way. */
 static int create_temporary(const char *path, mode_t mode, char name[PATH_MAX])
 {
     if (snprintf(name, PATH_MAX, "%s.%08" PRIx32, path, (uint32_t)entropy_u64(entropy_system())) >= PATH_MAX) {

@@ -14,7 +14,9 @@ struct new_file {
     bool is_durable; /* the file and its folder are synced, so the file survives a crash of the machine */
 };
 
-/* Writes a temporary file beside `path`, and renames it. A symbolic link at `path` is replaced, and not followed. Any thread may call it. False: errno says why. The old file is then unchanged, unless only the sync of the folder has failed. */
+/* Writes a temporary file beside `path`, and renames it. A symbolic link at `path` is replaced, and not followed. Any
+ * thread may call it. False: errno says why. The old file is then unchanged, unless only the sync of the folder has
+ * failed. */
 bool replace_file(const char *path, const struct new_file *file);
 
 /* Tries whether the temporary file can be created. False: errno says why. */

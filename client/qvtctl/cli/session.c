@@ -207,7 +207,8 @@ qvt_status session_call(struct session *session, const qvt_rpc_method *method, c
     return status;
 }
 
-/* The session reconnects when a tracker lacks a method. Its paces do not count that here, because the command's write may need these reconnects. */
+/* The session reconnects when a tracker lacks a method. Its paces do not count that here, because the command's write
+ * may need these reconnects. */
 const void *session_call_within(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request,
                                 int64_t limit_ms)
 {

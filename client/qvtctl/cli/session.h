@@ -42,7 +42,8 @@ QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_me
                                        const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                        ProtobufCMessage **answer, qvt_error *error);
 
-/* Makes a call that the command can do without, such as a check before a write. It takes at most limit_ms, and prints nothing. Returns the answer, or NULL if the call has failed or no time is left. */
+/* Makes a call that the command can do without, such as a check before a write. It takes at most limit_ms, and prints
+ * nothing. Returns the answer, or NULL if the call has failed or no time is left. */
 const void *session_call_within(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request,
                                 int64_t limit_ms);
 

@@ -4,7 +4,8 @@
 
 #include "client/qvtctl/cli/flags.h"
 
-/* Prints a warning for each switch that is followed by a word such as true, no or 0. The parse may have failed. If the command expects a number as an argument, 0 and 1 get no warning. */
+/* Prints a warning for each switch that is followed by a word such as true, no or 0. The parse may have failed. If the
+ * command expects a number as an argument, 0 and 1 get no warning. */
 void switch_words_warn(const struct flag_parse *parse, bool expects_number);
 
 #endif

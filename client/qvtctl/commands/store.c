@@ -221,7 +221,8 @@ static void ask_for_host(struct redis_link *link, long slot, struct server *serv
     freeReplyObject(slots);
 }
 
-/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. An empty host means the one that was asked. The host ? means a node without a name, which may be on any machine. */
+/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. An empty host means the one
+ * that was asked. The host ? means a node without a name, which may be on any machine. */
 static bool is_elsewhere(struct redis_link *link, const char *key, struct server *server)
 {
     redisReply *reply = redis_link_ask(link, "EXISTS %s", key);

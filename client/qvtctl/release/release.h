@@ -127,7 +127,8 @@ void release_begin_line(const struct release *release, const char *format, ...) 
 /* Prints the begun line, if nothing has completed it. */
 void release_end_line(const struct release *release);
 
-/* Warns once of a build that is late and has no silo. Returns true if it has warned now. The caller then shows a log. */
+/* Warns once of a build that is late and has no silo. Returns true if it has warned now. The caller then shows a
+ * log. */
 bool release_warn_of_late_start(const struct release *release, struct start_watch *watch);
 
 /* ---- asking the tracker ---- */

@@ -1,4 +1,5 @@
-/* Finds actor types whose silos run, but take no new actors: either of all callers, or of the callers of one version. */
+/* Finds actor types whose silos run, but take no new actors: either of all callers, or of the callers of one
+ * version. */
 #include "base/utf8.h"
 #include "server/api/find/demand.h"
 #include "server/api/problems/problems.h"

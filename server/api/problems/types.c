@@ -69,8 +69,7 @@ static void report_lost_type(struct problems *problems, struct demand *demand, q
     if (caller != NULL) {
         problems_add(problems, &problem,
                      "no living silo has \"%s\", and its service was deleted, but %s has asked for it in the last "
-                     "minute: stop that "
-                     "caller if it still runs, or release the service again",
+                     "minute: stop that caller if it still runs, or release the service again",
                      UTF8_SHORT(actor_type), UTF8_SHORT(problems_name_caller(caller)));
     }
 }

@@ -1,6 +1,7 @@
 /* Shortens the lists that grow with each release. A terminal shows what runs, and only the latest rows about the past.
  *
- * A list first offers each row about the past. Then it asks which of these rows are hidden, and prints the count below its table. Pipes, -o wide and -o name hide nothing. */
+ * A list first offers each row about the past. Then it asks which of these rows are hidden, and prints the count below
+ * its table. Pipes, -o wide and -o name hide nothing. */
 #ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
 #define QVT_CLIENT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
 
