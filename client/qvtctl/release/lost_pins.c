@@ -88,7 +88,7 @@ void lost_pins_begin(struct release *release)
     release->lost_pins = command_alloc(release->memory, sizeof *release->lost_pins);
 
     /* A run that continues an interrupted one reports the losses of both. */
-    if (release->omits_rollout || (release->observed.answer == NULL && !release->observed.is_current)) {
+    if (release->is_repeated || (release->observed.answer == NULL && !release->observed.is_current)) {
         visit_silos(release, ignore_if_ended);
     }
 }
@@ -119,7 +119,7 @@ static void add_losses(struct release *release, const proxied_silo *silo)
 void lost_pins_collect(struct release *release)
 {
     struct lost_pins *lost = release->lost_pins;
-    if (release->observed.answer != NULL && !release->omits_rollout) {
+    if (release->observed.answer != NULL && !release->is_repeated) {
         lost->moved_users = max_u32(lost->moved_users, release->observed.answer->rollout->moved_users);
     }
 

@@ -96,8 +96,8 @@ static enum outcome inspect_service(struct release *release)
 
     /* A build that starts after this moment belongs to a later release. */
     release->old_builds = teardown_new_for_other_builds(release);
-    release->omits_rollout =
-        release->waiter.is_brief && release->observed.is_current && !teardown_is_due_after_rollout(release);
+    release->is_repeated = release->observed.is_current && !teardown_is_due_after_rollout(release);
+    release->silos_before = release_find_build(release, release->build).silo_count;
     lost_pins_begin(release);
 
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
@@ -173,7 +173,7 @@ static enum outcome remove_old_builds(struct release *release)
 
     OUTCOME_TRY(stop_and_finish(release, release->old_builds, true));
 
-    if (release->omits_rollout) {
+    if (release_only_scales(release)) {
         success_describe_size(release, success);
         failures[0] = '\0';
     }

@@ -134,11 +134,21 @@ qvt_status release_poll_once(struct release *release)
 
     const struct build_state own = release_find_build(release, release->build);
     release->has_had_silo |= own.record != NULL;
-    release->omits_rollout &= release->observed.is_current;
+    release->is_repeated &= release->observed.is_current;
     if (!is_first && own.is_target) {
         return QVT_OK;
     }
-    return release_list_silos(release);
+
+    QVT_TRY(release_list_silos(release));
+    if (release->is_repeated && release_find_build(release, release->build).silo_count != release->silos_before) {
+        release->changes_size = true;
+    }
+    return QVT_OK;
+}
+
+bool release_only_scales(const struct release *release)
+{
+    return release->waiter.is_brief && release->is_repeated && release->changes_size;
 }
 
 bool release_may_retry(struct release *release)

@@ -92,7 +92,9 @@ struct release {
     enum build_checks checks;    /* for the release's own build */
     bool has_had_silo;           /* a poll has shown the release's own build */
     bool is_stranded;            /* the tracker has refused to go back to that build, because it finds no version */
-    bool omits_rollout;          /* an earlier release has finished the rollout, so its result is no news */
+    bool is_repeated;            /* an earlier release has made the build current, and has finished its work */
+    bool changes_size;           /* the release adds silos to its build, or removes some */
+    size_t silos_before;         /* how many silos the build had when the release began */
     bool has_printed_need;
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];
@@ -126,6 +128,10 @@ void release_begin_line(const struct release *release, const char *format, ...) 
 
 /* Prints the begun line, if nothing has completed it. */
 void release_end_line(const struct release *release);
+
+/* Whether the release only scales its build. It then prints the new size, and not the result of the earlier rollout.
+ * Any other repeated release prints that result, because scripts search for it after a retry. */
+bool release_only_scales(const struct release *release);
 
 /* Warns once of a build that is late and has no silo. Returns true if it has warned now. The caller then shows a
  * log. */

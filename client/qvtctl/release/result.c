@@ -62,7 +62,7 @@ void result_show(const struct release *release)
 {
     const rollout_answer *answer = release->observed.answer;
     rollout_waiter_show_rollout(&release->waiter, &release->observed);
-    if (!release->waiter.is_brief || answer == NULL || release->omits_rollout) {
+    if (!release->waiter.is_brief || answer == NULL || release_only_scales(release)) {
         return;
     }
 

@@ -13,7 +13,7 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX]);
 /* Writes which requests or calls the build has failed during that poll's rollout. "": none has failed. */
 void success_describe_failures(const struct release *release, char out[SUCCESS_TEXT_MAX]);
 
-/* Completes "build NAME" for a release without a rollout of its own, such as one that only scales. Call it last. */
+/* Completes "build NAME" for a release that only scales. Call it last. */
 void success_describe_size(const struct release *release, char out[SUCCESS_TEXT_MAX]);
 
 #endif

@@ -56,7 +56,7 @@ class Pages(Case):
         self.assertIn(f'/home has the title "\\x1b[2J {"x" * 32}" and 3 assets', output)
         self.assertIn("/api has no title and 0 assets", output)
         self.assertRegex(last_line(output), r"the trial of 3 pages \(no page was seen .*\), and is current")
-        self.assertEqual(last_line(output), last_line(self.release(0, f"--try {SITE}/api -o wide")))
+        self.assertEqual(last_line(output), last_line(self.release(0, f"--try {SITE}/api")))
 
         self.assertEqual([], foreign.requests)
         self.assertIn("/[1-3]%20%C3%A4.js", [request.path for request in self.new.requests])

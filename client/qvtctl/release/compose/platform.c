@@ -98,7 +98,7 @@ static size_t find_scale(const struct compose *self)
 static void explain_same_build(const struct compose *self, const struct container *own)
 {
     const bool has_new_content = contents_warn_of_changes(self, own);
-    if (has_new_content || find_scale(self) == containers_count_running(&self->before, self->build)) {
+    if (has_new_content || !self->release.changes_size) {
         release_print(
             &self->release,
             "this build runs already; to release a changed config, secret or mounted file, change a label of %s, "
@@ -111,6 +111,7 @@ static enum outcome prepare_dependencies(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     const struct container *own = find_own_container(self, &self->before);
+    release->changes_size = find_scale(self) != containers_count_running(&self->before, self->build);
     if (own != NULL && own->runs && release->observed.is_current) {
         explain_same_build(self, own);
     }
