@@ -97,7 +97,6 @@ static enum outcome inspect_service(struct release *release)
     /* A build that starts after this moment belongs to a later release. */
     release->old_builds = teardown_new_for_other_builds(release);
     release->is_repeated = release->observed.is_current && !teardown_is_due_after_rollout(release);
-    release->silos_before = release_find_build(release, release->build).silo_count;
     lost_pins_begin(release);
 
     release_print(release, "releasing build %s of %s%s", release->build, release->service,

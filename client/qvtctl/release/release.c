@@ -138,12 +138,7 @@ qvt_status release_poll_once(struct release *release)
     if (!is_first && own.is_target) {
         return QVT_OK;
     }
-
-    QVT_TRY(release_list_silos(release));
-    if (release->is_repeated && release_find_build(release, release->build).silo_count != release->silos_before) {
-        release->changes_size = true;
-    }
-    return QVT_OK;
+    return release_list_silos(release);
 }
 
 bool release_only_scales(const struct release *release)

@@ -52,7 +52,7 @@ struct platform {
     const char *stop_name; /* what warnings call `stop` */
     /* Does the rest of the work, after the build has become current, was rolled back, or was abandoned. */
     enum outcome (*finish)(struct release *release, bool is_current);
-    /* After `finish`, writes how large the current build is, as in "5 containers". NULL: the release counts silos. */
+    /* After `finish`, writes how large the current build is, as in "5 containers". Only if it sets changes_size. */
     void (*describe_size)(const struct release *release, char out[RELEASE_LINE_MAX]);
     /* Adds further reasons to the last line of a release that has failed, even if `prepare` has failed. */
     void (*explain)(struct release *release, enum outcome outcome);
@@ -93,8 +93,7 @@ struct release {
     bool has_had_silo;           /* a poll has shown the release's own build */
     bool is_stranded;            /* the tracker has refused to go back to that build, because it finds no version */
     bool is_repeated;            /* an earlier release has made the build current, and has finished its work */
-    bool changes_size;           /* the release adds silos to its build, or removes some */
-    size_t silos_before;         /* how many silos the build had when the release began */
+    bool changes_size;           /* set by a platform that adds silos to the build, or removes some */
     bool has_printed_need;
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];

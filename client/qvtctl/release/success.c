@@ -143,12 +143,7 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
 void success_describe_size(const struct release *release, char out[SUCCESS_TEXT_MAX])
 {
     char size[RELEASE_LINE_MAX];
-    if (release->platform->describe_size != NULL) {
-        release->platform->describe_size(release, size);
-    } else {
-        const size_t silos = release_find_build(release, release->build).silo_count;
-        (void)utf8_format(size, sizeof size, "%zu registered %s", silos, silos == 1 ? "silo" : "silos");
-    }
+    release->platform->describe_size(release, size);
 
     (void)utf8_format(out, SUCCESS_TEXT_MAX, "is current, and has %s", size);
     if (release->trial != NULL) {

@@ -3,7 +3,6 @@
 
 from imports import harness
 from manual import Reader
-from qvtctl_case import last_line
 
 
 class Case(Reader):
@@ -33,16 +32,13 @@ class Advice(Case):
         self.release("b", flags="&>b.log &")
         self.repeat_until("cat b.log", "; the build stays at 0 %")
 
-    def test_a_release_that_scales_names_the_size_and_a_drained_silo_but_no_old_result(self):
+    def test_a_repeated_release_names_a_drained_silo(self):
         self.release("a")
         self.assertRegex(self.release("b"), "(?s)COMPLETED.*requireComparison")
         self.succeed(self.registration("b", [2], "Order=1.0"))
         self.succeed("qvtctl silo drain b-2")
 
-        output = self.release("b", [3])
-        self.assertNotRegex(output, "COMPLETED|guard")
-        self.assertIn("is current, and has 3 registered silos", last_line(output))
-        self.assertRegex(output, "silo b-2 is drained.*`qvtctl drain cancel b-2`")
+        self.assertRegex(self.release("b"), "silo b-2 is drained.*`qvtctl drain cancel b-2`")
 
     def test_a_retry_still_has_the_word_that_scripts_search_for(self):
         self.release("a")
