@@ -500,7 +500,7 @@ class SecondService(AdviceCase):
         self.server = self.serve(store=f"sqlite:{self.folder}/qvt.sqlite")
         self.build("v1")
         self.build("v2", service="Orders", version="1.1.0")
-        self.assertIn("SAFE", self.output_of("silo can-stop v2"))
+        self.assertIn("command", self.problem("SERVICES_OVERLAP", "notice"))
 
         self.server.restart()
         self.assertIn("BLOCKED", self.output_of("silo can-stop v2"))
