@@ -191,7 +191,7 @@ scenes({
     tracker.run('qvtctl silo cordon one');
     await until(async () => (await page.title()).startsWith('(1)')); // the closed type; a look raises no problem
     await follow(page, 'Callers');
-    await see(page, 'console (1)');
+    await see(page, 'console (1, none eligible)');
   },
 
   async 'a lost tracker is shown, and its successor replaces the picture'({ start, open, allow }) {
