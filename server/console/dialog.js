@@ -141,7 +141,7 @@ function form(state) {
     event.preventDefault();
     submit(state);
   }
-  return h('form', { oninput: readForm, onsubmit },
+  return h('form', { key: action.title, oninput: readForm, onsubmit },
     h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(state.form),
     h('div', {}, harmsNotice(harms), state.check && !state.harms && h('p.muted', { 'aria-busy': 'true' }, 'Checking the callers…')),
     h('div.row', {}, field(action.needsWhy ? 'Why' : 'Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
@@ -152,7 +152,9 @@ function form(state) {
       h(action.dangerous || harms.length > 0 ? 'button.primary.danger' : 'button.primary', { 'aria-disabled': state.busy }, action.label)));
 }
 
+/** The browser sends this event a frame later. By then, the operator may have begun another action. */
 function onclose() {
+  if (!open?.shown || element().open) return;
   open = undefined;
   redraw();
 }

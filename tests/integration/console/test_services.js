@@ -138,6 +138,21 @@ scenes({
     await see(row(page, 'rollout frozen'), `orders, ${OLD} to ${NEW}`);
   },
 
+  async 'an action may begin before the browser has reported the end of the last dialog'({ start, open }) {
+    const tracker = await start();
+    for (const build of [OLD, NEW]) await deploy(tracker, build, 0);
+    const page = await open(tracker, '#service?name=orders');
+    await page.getByLabel(`Pause orders ${NEW}`).click();
+    await page.getByLabel('Why').fill('lunch');
+
+    await page.getByLabel(`Roll back orders ${NEW}`).evaluate(button => {
+      document.querySelector('dialog').close();
+      button.click();
+    });
+    await see(page.getByRole('dialog'), `Roll back orders ${NEW}`);
+    assert.equal(await page.getByLabel('Why').inputValue(), '');
+  },
+
   async 'the page of a rollout has the link and the header for testers until it ends'({ start, open }) {
     const tracker = await start();
     await setSteps(tracker, [{ approval: true }, { basisPoints: 10000, time: '0s' }]);
