@@ -9,6 +9,10 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
 {
     private const int LeaseSeconds = 6;
 
+    // A balancer notices a cut tracker only after 2 s. If the client has used up its quick moves by then, its next
+    // move takes 3 s and a pause of up to 2 s. The two thirds of the lease after a heartbeat is due must cover that.
+    private const int BalancedLeaseSeconds = 9;
+
     [Fact]
     public async Task ClientsLeaveTheAddressesOfACutTracker()
     {
@@ -47,7 +51,7 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
             $"server first {Tracker.Address} check port {IPEndPoint.Parse(Tracker.HttpAddress).Port} check-proto h1",
             $"server other {Other.Address} backup"
         );
-        await AllMove(() => new(new() { Endpoints = $"{host}:{balancer.Port}" }), Link.Cut);
+        await AllMove(() => new(new() { Endpoints = $"{host}:{balancer.Port}" }), Link.Cut, BalancedLeaseSeconds);
     }
 
     [Fact]
@@ -80,7 +84,7 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
     /// A watch, a lease and a caller begin at the first tracker.
     /// Each has its own client, so each must notice the fault by itself.
     /// </summary>
-    private async Task AllMove(Func<TrackerClient> connect, Action fault)
+    private async Task AllMove(Func<TrackerClient> connect, Action fault, int leaseSeconds = LeaseSeconds)
     {
         await Register(Describe("new", "2.0.0"));
         await Qvtctl("rollout start Order 2.0.0 --from 1.0.0");
@@ -89,7 +93,7 @@ public sealed class OneEndpointTests(ITestOutputHelper output) : TwoTrackersTest
             silo = connect(),
             caller = connect();
         await using var watch = new ClusterWatch(watcher);
-        await using var lease = new SiloLease(silo, Describe("a", leaseSeconds: LeaseSeconds));
+        await using var lease = new SiloLease(silo, Describe("a", leaseSeconds: leaseSeconds));
         await lease.StartAsync();
         await Wait.Until(() => watch.Snapshot?.Silo("a") is not null);
         ulong incarnation = watch.Snapshot!.Silo("a")!.Incarnation;
