@@ -147,6 +147,6 @@ bool checks_is_web_service(struct release *release)
         return false;
     }
 
-    struct check_faults faults;
+    struct check_faults faults = {.has_proxy = false};
     return checks_read_faults(release, &faults) == QVT_OK && checks_expect_proxy(release, &faults);
 }
