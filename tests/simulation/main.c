@@ -2,7 +2,7 @@
  * rule, the program prints the rule and the command that repeats the story, and continues with the next seed.
  *
  * --expect-broken is for mutants, which are builds with a deliberate bug. The program then ends at the first story that
- * breaks a rule, and fails if there is none.
+ * breaks a rule, and fails if no story does.
  *
  * A broken invariant of the tracker's code counts as a broken rule. But a mutant tests either the judges or one
  * invariant. So --expect-broken ignores invariants, unless --invariant names one. The run then fails if anything else

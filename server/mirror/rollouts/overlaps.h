@@ -34,7 +34,7 @@ QVT_MUST_CHECK qvt_status mirror_visit_overlaps(const struct mirror *mirror, qvt
 /* Whether one service has all types of the other. If not, they are different programs with a common type. */
 bool overlap_has_like_types(const struct mirror *mirror, const struct service_overlap *overlap);
 
-/* Whether the overlap deserves a notice, whoever calls. One of these is enough:
+/* Whether the overlap deserves a notice, even without a known caller. One of these is enough:
  * - The versions are equal.
  * - The later name looks mistyped.
  * - The services have like types, and the policy lets the later version serve the original's callers. */
@@ -43,7 +43,8 @@ bool overlap_is_evident(const struct mirror *mirror, const struct service_overla
 /* Whether the original has a healthy silo with all types of the later service. */
 bool overlap_original_has_all_types(const struct mirror *mirror, const struct service_overlap *overlap);
 
-/* Returns the original of an evident and whole overlap of this service. NULL: there is none, or there was no memory. */
+/* Returns an older service that this one seems to copy, and that has all its types. NULL: no such service exists, or
+ * there was no memory. */
 const struct mirror_service *mirror_find_original(const struct mirror *mirror, qvt_slice service);
 
 #endif
