@@ -18,6 +18,7 @@ qvt_library(qvt_control
         drains/acks.c
         drains/drain.c
         drains/stop_check.c
+        drains/stop_shares.c
         drains/type_silos.c
         drains/versions.c
         guard/calls.c
