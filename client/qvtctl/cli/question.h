@@ -8,10 +8,12 @@ enum answer { ANSWER_YES, ANSWER_NO, ANSWER_NONE };
 
 enum { QUESTION_NO_LIMIT = -1 };
 
-/* Opens the terminal if a person has typed the running command there. The caller closes it. -1: a script may have started the command, so a question would hold the script up or consume its input. */
+/* Opens the terminal if a person has typed the running command there. The caller closes it. -1: a script may have
+ * started the command, so a question would hold the script up or consume its input. */
 int question_open_terminal(const struct settings *settings);
 
-/* Prints the question on stderr, and reads one line from the descriptor. Only "y" and "yes" mean yes. ANSWER_NONE: no line has come within the limit. */
+/* Prints the question on stderr, and reads one line from the descriptor. Only "y" and "yes" mean yes. ANSWER_NONE: no
+ * line has come within the limit. */
 enum answer question_ask(int terminal, int limit_ms, const char *format, ...) QVT_PRINTF(3, 4);
 
 #endif

@@ -144,7 +144,8 @@ static void copy_zero_key(struct arena *memory, rollout_policy_message *to, cons
     }
 }
 
-/* Replaces the messages on the way to the key by copies. It drops those that become empty, because the tracker refuses an empty ramp or rollout. */
+/* Replaces the messages on the way to the key by copies. It drops those that become empty, because the tracker refuses
+ * an empty ramp or rollout. */
 static void copy_key(struct arena *memory, ProtobufCMessage *to, const ProtobufCMessage *from, const char *path)
 {
     char name[32];

@@ -17,7 +17,8 @@ enum exit_code policy_edit_read(struct policy_edit *edit, const struct invocatio
 /* Whether the edit sets or removes the key with this path. */
 bool policy_edit_names(const struct policy_edit *edit, const char *path);
 
-/* Returns a changed copy of the policy, which keeps even the fields that this program does not know. `stored` is as ListPolicies has it, or NULL. The copy borrows from it. */
+/* Returns a changed copy of the policy, which keeps even the fields that this program does not know. `stored` is as
+ * ListPolicies has it, or NULL. The copy borrows from it. */
 policy_message *policy_edit_apply(const struct policy_edit *edit, struct arena *memory, const policy_message *stored);
 
 #endif

@@ -1,6 +1,8 @@
-/* A key does not act if it is in the wrong policy: finds read the policy of their actor type, and the rollout of a service reads that of the service. A key may also come too late, because a rollout keeps most keys from its start.
+/* A key does not act if it is in the wrong policy: finds read the policy of their actor type, and the rollout of a
+ * service reads that of the service. A key may also come too late, because a rollout keeps most keys from its start.
  *
- * The tracker's lists tell what a name stands for. An unknown name gets no warning, because policies may come before silos. If a list fails, there is no warning either. */
+ * The tracker's lists tell what a name stands for. An unknown name gets no warning, because policies may come before
+ * silos. If a list fails, there is no warning either. */
 #include "client/qvtctl/commands/policy_effect.h"
 
 #include <string.h>

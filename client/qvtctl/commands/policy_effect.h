@@ -15,7 +15,8 @@ struct service_lookup {
     bool has_failed;
 };
 
-/* Whether the policy sets a mode, and its name is that of a service but of no actor type. False if the policy is NULL, if the service has no silo with a type, or if the tracker does not tell. */
+/* Whether the policy sets a mode, and its name is that of a service but of no actor type. False if the policy is NULL,
+ * if the service has no silo with a type, or if the tracker does not tell. */
 bool policy_effect_ignores_mode(struct service_lookup *lookup, const policy_message *policy);
 
 /* Warns of the keys that are in the wrong policy, and of those that come too late for an open rollout. */

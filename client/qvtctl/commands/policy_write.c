@@ -1,6 +1,7 @@
 /* qvtctl policy set, update and delete.
  *
- * An update reads the stored policy, changes it, and writes it on the condition that nobody has changed or created it since. If somebody has, the update begins again. */
+ * An update reads the stored policy, changes it, and writes it on the condition that nobody has changed or created it
+ * since. If somebody has, the update begins again. */
 #include <stdio.h>
 #include <string.h>
 
@@ -131,7 +132,8 @@ static const policy_list *ask_latest_policies(struct session *session)
     return ask_tracker(session, &command_policy_list.rpc, &request->base);
 }
 
-/* Lets the request write only if the policy is still as stored. False: the policy does not meet the user's own --if-match. The request then keeps that condition, so that the tracker refuses it. */
+/* Lets the request write only if the policy is still as stored. False: the policy does not meet the user's own
+ * --if-match. The request then keeps that condition, so that the tracker refuses it. */
 static bool require_unchanged_policy(set_request *request, const policy_message *stored)
 {
     if (!etag_meets(request->if_match, qvt_slice_text(stored != NULL ? stored->etag : ""))) {

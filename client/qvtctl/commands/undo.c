@@ -1,6 +1,7 @@
 /* Compares what a change writes with what the tracker has, and names a command for each difference.
  *
- * The commands touch only what the change has touched. No command marks a version of an actor type as rolled back, so the undo of a restore does not bring such a mark back. */
+ * The commands touch only what the change has touched. No command marks a version of an actor type as rolled back, so
+ * the undo of a restore does not bring such a mark back. */
 #include "client/qvtctl/commands/undo.h"
 
 #include <inttypes.h>
