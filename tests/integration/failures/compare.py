@@ -79,7 +79,7 @@ def short_name(test):
 def choose_scenes(pattern, with_default_steps):
     """Returns the scenes by the names of their tests."""
     scenes = {f"{row.__module__}.{row.__name__}.test_{name}": scene
-              for row in all_rows() if issubclass(row, SceneRow) for name, (scene, _) in row.tests().items()}
+              for row in all_rows() if issubclass(row, SceneRow) for name, (scene, _) in row.cases_by_name().items()}
     return {test: scene for test, scene in scenes.items()
             if re.search(pattern, short_name(test)) and test.endswith(DEFAULT_STEPS_SUFFIX) == with_default_steps}
 

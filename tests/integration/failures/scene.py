@@ -117,8 +117,8 @@ class SceneRow(Row):
     # ---- the course of a scene
 
     @classmethod
-    def tests(cls):
-        scenes = {name: cls.scene_of(case, cell) for name, (case, cell) in super().tests().items()} | cls.scenes
+    def cases_by_name(cls):
+        scenes = {name: cls.scene_of(case, cell) for name, (case, cell) in super().cases_by_name().items()} | cls.scenes
         scenes |= {name + DEFAULT_STEPS_SUFFIX: scene.with_default_steps()
                    for name, scene in scenes.items() if isinstance(scene.cell, Passes)}
         return {name: (scene, scene.cell) for name, scene in scenes.items()}

@@ -254,7 +254,7 @@ class Row(harness.TestCase):
         return cls.cells.get(case, default)
 
     @classmethod
-    def tests(cls):
+    def cases_by_name(cls):
         """Returns the case and the cell of each test, by its name."""
         cells = {case: cls.cell_of(case) for case in CASES}
         return {case.name.lower(): (case, cell) for case, cell in cells.items() if not isinstance(cell, CannotOccur)}
@@ -262,7 +262,7 @@ class Row(harness.TestCase):
     def __init_subclass__(cls):
         super().__init_subclass__()
         if cls.caller:
-            for name, (case, cell) in cls.tests().items():
+            for name, (case, cell) in cls.cases_by_name().items():
                 setattr(cls, f"test_{name}", lambda self, case=case, cell=cell: self.prove(case, cell))
 
     def check_case_happened(self, cell, outcome):
