@@ -6,8 +6,8 @@
  * if the target gets no more calls.
  *
  * In the step of 100 %, a suspicion gives the current build some actors back as a control. If the control has the
- * same trouble, the suspicion stays until the trouble is over. In any step, it also stays while a current build with
- * few calls fails as badly as the target.
+ * same trouble, the suspicion stays until the trouble is over, or until the target has failed alone for a minute. In
+ * any step, it also stays while a current build with few calls fails as badly as the target.
  *
  * Two more things hold a step, and are no findings. A type is harmed while both builds fail far more than the
  * baseline. A target is silent if it has answered none of the many calls that its share should bring.
@@ -387,11 +387,15 @@ static bool are_fresh_calls_worse(const struct verdict_memory *memory, const str
     return is_worse_in_window(input, &wider, &test, out) && is_worse_in_window(input, &counts->fresh, &test, out);
 }
 
+static bool is_failing_now(const struct verdict_memory *memory, const struct verdict_input *input)
+{
+    return input->now_us - memory->target_called_us < STILL_CALLED_US && !has_stopped_failing(memory, input);
+}
+
 /* Whether the target has gone on failing since the current build last failed alike. */
 static bool fails_alone(const struct verdict_memory *memory, const struct verdict_input *input)
 {
-    return still_fails_after_excuse(memory, input) && input->now_us - memory->target_called_us < STILL_CALLED_US &&
-           input->now_us - memory->excused_us >= AFTER_EXCUSE_US;
+    return is_failing_now(memory, input) && input->now_us - memory->excused_us >= AFTER_EXCUSE_US;
 }
 
 /* If the fresh calls confirm the suspicion, *out has their numbers. */
@@ -409,6 +413,23 @@ static bool is_confirmed_by_fresh_calls(const struct verdict_memory *memory, con
 
     /* If the control has the trouble too, only a far worse target is to blame. */
     return !is_control_troubled(memory, input) || is_far_worse(out);
+}
+
+/* Whether the target still fails long after the control's last failure. If so, *out has the numbers. Only the newest
+ * calls count, because a control with few calls keeps a high share of failures among its fresh calls. */
+static bool fails_longer_than_control(const struct verdict_memory *memory, const struct verdict_input *input,
+                                      struct comparison *out)
+{
+    if (input->suspicion.verdict != COMPARISON_FAILS_MORE || !is_control_troubled(memory, input)) {
+        return false;
+    }
+    if (input->now_us - memory->current_failed_us < EXCUSE_US || !is_failing_now(memory, input)) {
+        return false;
+    }
+
+    const struct comparison_sides last = calls_of_last_30_s(memory, input);
+    const struct comparison_test test = make_test(input, COMPARISON_FAILS_MORE);
+    return is_worse_in_window(input, &last, &test, out);
 }
 
 /* Whether the target has had no call for so long that the suspicion counts as confirmed. */
@@ -602,7 +623,7 @@ static enum suspicion_move choose_move(struct verdict_memory *memory, const stru
     }
 
     update_shared_trouble(memory, input);
-    if (is_confirmed_by_fresh_calls(memory, input, reason)) {
+    if (is_confirmed_by_fresh_calls(memory, input, reason) || fails_longer_than_control(memory, input, reason)) {
         return SUSPICION_CONFIRMED;
     }
     if (is_confirmed_by_quiet(memory, input)) {

@@ -14,6 +14,7 @@ static const struct comparison_past GOOD_PAST = {.baseline = {.ok = 100000}};
 /* A step of 50 %, with one silo of each build. */
 struct step {
     int64_t interval_ms; /* between two reports of a silo */
+    bool asks_control;
     struct verdict_counts counts;
     struct verdict_memory memory;
     struct comparison suspicion;
@@ -45,6 +46,7 @@ static struct verdict judge_at(struct step *step, int64_t now_ms)
                                         .suspicion = step->suspicion,
                                         .types = 1,
                                         .now_us = now_ms * MS_US,
+                                        .asks_control = step->asks_control,
                                         .has_silos = true,
                                         .basis_points = 5000};
     const struct verdict verdict = verdict_make(&step->memory, &input);
@@ -128,6 +130,48 @@ static void suspicion_is_confirmed_if_the_target_gets_no_more_calls(void)
     EXPECT_EQUAL(verdict.reason.verdict, COMPARISON_FAILS_MORE);
 }
 
+/* ---- the control ---- */
+
+static const struct comparison_calls FEW_FAILING = {.ok = 20, .failed = 14};
+
+/* Both builds fail at 15 s, while the current build is a control. After that, each report has the given calls. Returns
+ * when the suspicion is confirmed, or 0 if that does not happen within 110 s. */
+static int64_t confirmed_after_control_failed_ms(struct comparison_sides later)
+{
+    struct step step = suspected_at_5_s(5000);
+    step.asks_control = true;
+    report_at(&step, 15000, (struct comparison_sides){.target = FAILING, .current = FEW_FAILING});
+    EXPECT_EQUAL(judge_at(&step, 15000).move, SUSPICION_UNCHANGED);
+
+    for (int64_t now_ms = 20000; now_ms <= 110000; now_ms += 5000) {
+        report_at(&step, now_ms, later);
+        if (judge_at(&step, now_ms).move == SUSPICION_CONFIRMED) {
+            return now_ms;
+        }
+    }
+    return 0;
+}
+
+static void failures_of_a_control_excuse_the_target_for_a_minute(void)
+{
+    const struct comparison_sides control_is_idle = {.target = FAILING};
+    const struct comparison_sides control_recovers = {.target = FAILING, .current = {.ok = 1}};
+
+    EXPECT_EQUAL(confirmed_after_control_failed_ms(control_is_idle), 75000);
+    EXPECT_EQUAL(confirmed_after_control_failed_ms(control_recovers), 75000);
+}
+
+static void target_is_not_blamed_for_an_outage_that_the_control_shares(void)
+{
+    const struct comparison_sides outage_lasts = {.target = FAILING, .current = {.ok = 1, .failed = 1}};
+    const struct comparison_sides outage_is_over = {.target = GOOD};
+    const struct comparison_sides nobody_calls = {.target = {.ok = 0}};
+
+    EXPECT_EQUAL(confirmed_after_control_failed_ms(outage_lasts), 0);
+    EXPECT_EQUAL(confirmed_after_control_failed_ms(outage_is_over), 0);
+    EXPECT_EQUAL(confirmed_after_control_failed_ms(nobody_calls), 0);
+}
+
 /* ---- harm ---- */
 
 static void harm_to_both_versions_holds_the_step_until_one_recovers(void)
@@ -158,5 +202,7 @@ SUITE_MAIN("rules/verdict", SUITE_CASE(fresh_failures_confirm_a_suspicion),
            SUITE_CASE(end_of_a_short_trouble_does_not_confirm_a_suspicion),
            SUITE_CASE(frequent_reports_confirm_a_suspicion_without_grace),
            SUITE_CASE(suspicion_is_confirmed_if_the_target_gets_no_more_calls),
+           SUITE_CASE(failures_of_a_control_excuse_the_target_for_a_minute),
+           SUITE_CASE(target_is_not_blamed_for_an_outage_that_the_control_shares),
            SUITE_CASE(harm_to_both_versions_holds_the_step_until_one_recovers),
            SUITE_CASE(harm_expires_after_two_minutes_without_calls))
