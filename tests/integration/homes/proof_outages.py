@@ -3,7 +3,7 @@
 import time
 
 from case import ACTOR, Case
-from imports import frozen
+from imports import Proxy, frozen
 from silo import Step
 
 # The silo waits 3.5 s at most. If it waited for the last third of its lease, it would need at least 10 s.
@@ -39,6 +39,24 @@ class Outages(Case):
         self.begin_stop()
         with frozen(self.tracker):
             self.expect_actor_to_end_soon()
+        self.conclude()
+
+    def test_timers_move_to_a_silo_that_the_source_does_not_know_at_its_stop(self):
+        self.start_tracker(lease_s=30)
+        self.qvtctl("cluster", "create", "default")
+        link = Proxy(self.tracker.grpc)
+        self.addCleanup(link.close)
+        source, = self.start_silos(1, environment={"QVT_ENDPOINTS": link.address}, lease_ttl_ms=30000)
+        source.post(ACTOR, "!timer 0 100 tick")
+        source.expect("timer")
+
+        with link.delaying():
+            target = self.start_silo("target")
+            source.terminate()
+            time.sleep(0.5)  # time enough to end its actors, if the source did not wait for its watch
+
+        self.assertEqual("actors: arrived 0, left 1, saved 0, not saved 0", source.wait())
+        target.expect("timer", name="tick")
         self.conclude()
 
     def test_timers_still_move_if_the_tracker_restarts_quickly(self):

@@ -40,6 +40,8 @@ class Proxy:
         self.target = target
         self.status = self.PASS
         self.is_open = True
+        self._flows = threading.Event()
+        self._flows.set()
         self._pairs = []
         self._lock = threading.Lock()
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -103,6 +105,7 @@ class Proxy:
                     data = source.recv(65536)
                     if not data:
                         return
+                    self._flows.wait()
                     other[source].sendall(data)
         except (OSError, ValueError):
             pass
@@ -112,6 +115,15 @@ class Proxy:
                     self._pairs.remove((near, far))
             near.close()
             far.close()
+
+    @contextlib.contextmanager
+    def delaying(self):
+        """Holds all data back until the block ends."""
+        self._flows.clear()
+        try:
+            yield
+        finally:
+            self._flows.set()
 
     def cut(self):
         """Breaks every connection; returns how many there were."""

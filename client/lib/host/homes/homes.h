@@ -91,6 +91,9 @@ struct peer *peers_find(const struct homes *homes, uint64_t incarnation);
 /* Whether another silo can take slots that this one holds. Any thread. */
 bool peers_have_taker(struct homes *homes, const struct silo_copy *own);
 
+/* Whether the watch shows this silo, and does not show its drain. Any thread. */
+bool peers_lack_drain_of(struct homes *homes, const char *silo_id);
+
 /* host_driver.give_back. Any thread. */
 void peers_give_back(void *homes, const qvt_returned_message *message, uint64_t holder);
 

@@ -137,6 +137,15 @@ bool peers_have_taker(struct homes *homes, const struct silo_copy *own)
     return has_taker;
 }
 
+bool peers_lack_drain_of(struct homes *homes, const char *silo_id)
+{
+    pthread_mutex_lock(&homes->peers_lock);
+    const struct peer *peer = table_find_named(&homes->peers, peer_name, silo_id);
+    const bool lacks_drain = peer != NULL && peer->cached->scheduling != SCHEDULING_DRAINING;
+    pthread_mutex_unlock(&homes->peers_lock);
+    return lacks_drain;
+}
+
 void peers_give_back(void *data, const qvt_returned_message *message, uint64_t holder)
 {
     struct homes *homes = data;

@@ -214,11 +214,21 @@ static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *cou
     return counts->lease_until_us - monotonic_us() < (int64_t)registration.lease_ttl_ms * 1000 / 3;
 }
 
+/* Whether the watch may still bring a silo that started just before the stop. The watch has caught up when the tracker
+ * has answered the announcement, and the watch shows the drain. The wait has a limit, because it delays the saves. */
+static bool may_miss_peers(struct qvt_silo *silo)
+{
+    if (monotonic_us() - silo->stopped_us >= (int64_t)PATIENCE_MS * 1000) {
+        return false;
+    }
+    return atomic_load(&silo->answers) == 0 || peers_lack_drain_of(silo->homes, silo->copy->options.silo_id);
+}
+
 static bool expects_moves(struct qvt_silo *silo)
 {
     const struct host_counts counts = host_count(silo->homes->host);
     return !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
-           (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
+           (counts.report.moving_slots > 0 || may_miss_peers(silo) || peers_have_taker(silo->homes, silo->copy));
 }
 
 static void await_moves(struct qvt_silo *silo, int64_t until_us)
