@@ -284,8 +284,9 @@ static void ask(struct batch *batch, qvt_client *tracker, struct random *random)
     pthread_mutex_unlock(&batch->lock);
 }
 
-/* Errors have no position, and policies change: an error on one side only must not last. */
-static bool agree_on_error(qvt_client *tracker, const struct query *query)
+/* An error has no position, so a change of a policy can explain why the other side answered differently. The test
+ * fails only if the difference lasts. */
+static void await_agreement(qvt_client *tracker, const struct query *query)
 {
     struct answer local, remote;
     for (unsigned i = 0; i < ERROR_TRIES; i++) {
@@ -300,11 +301,10 @@ static bool agree_on_error(qvt_client *tracker, const struct query *query)
         clear(&local);
         clear(&remote);
         if (agrees) {
-            return true;
+            return;
         }
         nanosleep(&(struct timespec){0, 1000000}, NULL);
     }
-    return false;
 }
 
 /* Compares once the snapshot stands where the tracker stood; gone past: no case. */
@@ -314,12 +314,16 @@ static void look(struct query *query, qvt_client *tracker)
     find(cached, &query->request, &local);
     uint64_t here = revision_of(&local), there = revision_of(&query->remote);
     if (here == 0 || there == 0) {
-        cases += here == there && is_same_error(&local.error, &query->remote.error) ? 1 : 0;
+        if (here == there && is_same_error(&local.error, &query->remote.error)) {
+            cases++;
+        } else {
+            await_agreement(tracker, query);
+        }
         query->is_open = false;
         clear(&local);
-        (void)(here == there || agree_on_error(tracker, query));
         return;
     }
+
     if (here == there && !is_same_result(local.result, query->remote.result)) {
         fail(&query->request, &local, &query->remote);
     }
