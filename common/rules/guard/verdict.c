@@ -325,11 +325,17 @@ static void update_shared_trouble(struct verdict_memory *memory, const struct ve
 
 /* ---- confirming a suspicion ---- */
 
+/* Whether the target seems slower than the past, and the current build has got actors back to check that. */
+static bool does_control_check_slowness(const struct verdict_input *input)
+{
+    return input->asks_control && input->suspicion.verdict == COMPARISON_SLOWER;
+}
+
 /* For how long calls could confirm or clear the suspicion. */
 static int64_t suspicion_age_us(const struct verdict_memory *memory, const struct verdict_input *input)
 {
     int64_t age_us = input->now_us - memory->suspected_us;
-    if (input->asks_control && input->suspicion.verdict == COMPARISON_SLOWER) {
+    if (does_control_check_slowness(input)) {
         age_us -= input->cold_us; /* the control's caches are cold at first */
     }
     return age_us;
@@ -372,7 +378,13 @@ static bool are_fresh_calls_worse(const struct verdict_memory *memory, const str
 {
     const struct verdict_counts *counts = input->counts;
     const struct comparison_sides wider = {counts->fresh.target, counts->doubted.current};
+
+    /* On a busy machine, every build is slower than the past. So the calls that raised such a suspicion are no
+     * evidence, and the fresh calls need all of it. Test: short_stall_on_a_busy_machine_does_not_confirm_slowness. */
     struct comparison_test test = make_confirming_test(input);
+    if (does_control_check_slowness(input)) {
+        test = make_test(input, COMPARISON_SLOWER);
+    }
 
     bool is_control_new =
         (input->asks_control || is_current_quiet(input)) && age_us < REPORTS_FOR_QUIET_CONTROL * counts->interval_us;

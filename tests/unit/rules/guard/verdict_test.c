@@ -9,7 +9,11 @@
 
 static const struct comparison_calls GOOD = {.ok = 1000};
 static const struct comparison_calls FAILING = {.ok = 600, .failed = 400};
-static const struct comparison_past GOOD_PAST = {.baseline = {.ok = 100000}};
+
+/* Buckets of latencies. They begin at 8 ms, 64 ms and 256 ms. */
+enum { QUICK = 4, SLOW = 7, STALLED = 9 };
+
+static const struct comparison_past GOOD_PAST = {.baseline = {.ok = 100000, .buckets[QUICK] = 100000}};
 
 /* A step of 50 %, with one silo of each build. */
 struct step {
@@ -172,6 +176,39 @@ static void target_is_not_blamed_for_an_outage_that_the_control_shares(void)
     EXPECT_EQUAL(confirmed_after_control_failed_ms(nobody_calls), 0);
 }
 
+/* Returns slow calls, of which some have stalled too. */
+static struct comparison_calls slow_calls(uint64_t count, uint64_t stalled)
+{
+    return (struct comparison_calls){.ok = count, .buckets = {[SLOW] = count - stalled, [STALLED] = stalled}};
+}
+
+/* The target has all actors, and is slower than the past. Then it gets a control, and both report the fresh calls. */
+static enum suspicion_move check_slowness_with_control(struct comparison_calls target, struct comparison_calls control)
+{
+    struct step step = begin_step(5000);
+    report_at(&step, 5000, (struct comparison_sides){.target = slow_calls(100, 0)});
+    EXPECT_EQUAL(judge_at(&step, 5000).move, SUSPICION_RAISED);
+    EXPECT_EQUAL(step.suspicion.verdict, COMPARISON_SLOWER);
+
+    step.asks_control = true;
+    report_at(&step, 40000, (struct comparison_sides){.target = target, .current = control});
+    return judge_at(&step, 40000).move;
+}
+
+static void short_stall_on_a_busy_machine_does_not_confirm_slowness(void)
+{
+    EXPECT_EQUAL(check_slowness_with_control(slow_calls(234, 10), slow_calls(273, 1)), SUSPICION_UNCHANGED);
+    EXPECT_EQUAL(check_slowness_with_control(slow_calls(259, 16), slow_calls(240, 3)), SUSPICION_UNCHANGED);
+}
+
+static void target_that_is_clearly_slower_than_the_control_is_found(void)
+{
+    const struct comparison_calls quick = {.ok = 30, .buckets[QUICK] = 30};
+
+    EXPECT_EQUAL(check_slowness_with_control(slow_calls(30, 0), quick), SUSPICION_CONFIRMED);
+    EXPECT_EQUAL(check_slowness_with_control(slow_calls(234, 30), slow_calls(273, 1)), SUSPICION_CONFIRMED);
+}
+
 /* ---- harm ---- */
 
 static void harm_to_both_versions_holds_the_step_until_one_recovers(void)
@@ -204,5 +241,7 @@ SUITE_MAIN("rules/verdict", SUITE_CASE(fresh_failures_confirm_a_suspicion),
            SUITE_CASE(suspicion_is_confirmed_if_the_target_gets_no_more_calls),
            SUITE_CASE(failures_of_a_control_excuse_the_target_for_a_minute),
            SUITE_CASE(target_is_not_blamed_for_an_outage_that_the_control_shares),
+           SUITE_CASE(short_stall_on_a_busy_machine_does_not_confirm_slowness),
+           SUITE_CASE(target_that_is_clearly_slower_than_the_control_is_found),
            SUITE_CASE(harm_to_both_versions_holds_the_step_until_one_recovers),
            SUITE_CASE(harm_expires_after_two_minutes_without_calls))
