@@ -161,6 +161,14 @@ class Containers(AgentCase):
         for words in ("shop", "shop:0", "shop:http", ":80", "shop:80:8080", "shop:80 shop:81"):
             self.assertRegex(self.project.shell(f"./qvtctl agent compose {words}", 2), "not SERVICE:PORT|given twice")
 
+    def test_an_agent_warns_before_it_creates_a_second_cluster(self):
+        self.start("  shop: *app")
+        self.await_status(self.name("shop-1"), "ACTIVE")
+        self.assertNotIn("new cluster", docker("logs", self.agent).stderr)
+
+        self.agent = self.compose("run -d -e QVT_CLUSTER=prdo qvt-agent").split()[-1]
+        self.await_log("the first silo will create the new cluster 'prdo'")
+
 
 class Health(AgentCase):
     def test_a_silo_follows_health_pauses_signals_and_crashes(self):
