@@ -46,6 +46,8 @@ const TASKS = [
   ['put a deployment on hold', 'pause a release'],
   ['switch the automatic rollback off', 'turn off automatic rollbacks'],
   ['migrate from sqlite to redis', 'From one store to another'],
+  ['turn on mTLS', 'TLS'],
+  ['make my pipeline wait for the rollout and fail if it gets reverted', 'Release from CI'],
 ];
 
 /**
