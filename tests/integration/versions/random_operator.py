@@ -32,6 +32,7 @@ class Operator(RandomStage):
         super().setUp()
         self.broken_build = None
         self.expects_outage = False
+        self.untested_builds = []
         self.kills = 0  # since the last check of the calls
         self.judged = collections.Counter()  # how many answers of each caller were checked
 
@@ -57,11 +58,13 @@ class Operator(RandomStage):
             meanwhile()
         code = self.wait_for(release)
         self.note_result(" ".join(["release", str(build), *flags]), code, release.output)
+        if "it is untested" in release.output:
+            self.untested_builds.append(build)
 
         if build is self.broken_build:
             release.end(0, ROLLED_BACK)
         elif may_be_refused and MISSING_VERSION.search(release.output):
-            release.end(0, REFUSED)
+            release.end(0, *self.codes_for_a_missing_version(build))
         else:
             release.end(0)
 
@@ -69,6 +72,12 @@ class Operator(RandomStage):
         if code != ROLLED_BACK or f"warning: build {build.name} keeps running" not in release.output:
             self.check_calls()
         return code, release.output
+
+    def codes_for_a_missing_version(self, build):
+        """After a rollback, an untested build may take its steps again. The guard then rejects it for the missing version."""
+        if self.expects_outage and build in self.untested_builds:
+            return REFUSED, ROLLED_BACK
+        return (REFUSED,)
 
     def wait_for(self, release):
         """Returns the exit code.
@@ -86,7 +95,10 @@ class Operator(RandomStage):
             code, output = self.ship(build, may_be_refused=True)
             if code == 0:
                 return
+
             self.bring_back(*MISSING_VERSION.search(output).groups())
+            if code == ROLLED_BACK:
+                self.command("rollout", "start", build.service, build.name)
         self.fail(f"the advice of qvtctl does not lead back to {build}")
 
     def bring_back(self, actor_type, version):

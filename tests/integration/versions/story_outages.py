@@ -1,5 +1,6 @@
 """Ordinary commands that would make all calls fail, if the tracker knew only the callers that are busy now."""
 
+from imports import until
 from stage import BLOCKED, REFUSED, ROLLED_BACK
 from two_services import TwoServices
 
@@ -61,6 +62,33 @@ class Others(TwoServices):
         self.assertIn("has passed with", self.release("orders", "1.1.0"))
         self.assert_stopped("orders-1.0.0")
         self.assert_no_call_lost()
+
+    def test_the_advice_ends_the_outage_after_a_rollback_to_an_untested_build_that_misses_a_version(self):
+        self.begin("strict")
+        self.release_first("orders", "front")
+        user = self.start_caller("user", "Front", "1.0.0")
+        self.until_asked("Order", "1.0.0", "front-1.0.0")
+
+        for version in ("2.0.0", "2.1.0"):
+            for service in ("orders", "front"):
+                self.assertIn("untested", self.release(service, version))
+        self.assert_stopped("front-2.0.0", "orders-2.0.0")
+
+        self.qvtctl("policy", "set", "Front", "--mode", "minor")
+        billing = self.start_caller("billing", "Front", "2.1.0")
+        self.qvtctl("rollout", "rollback", "front")
+        self.start_build("front", "2.0.0")
+        until(lambda: self.get("actor-types/front/rollout")["rollout"]["targetVersion"] == "2.0.0", what="the repeated rollout")
+
+        output = self.release("front", "2.0.0", code=ROLLED_BACK)
+        self.assertRegex(output, '"Order" 2.0.0, which no silo can serve; when one can, `qvtctl rollout start front 2.0.0')
+        self.assert_running("front-2.1.0")
+
+        self.release("orders", "2.0.0")
+        self.qvtctl("rollout", "start", "front", "2.0.0")
+        self.release("front", "2.0.0")
+        self.assert_served_by(billing, "front-2.0.0", "orders-2.0.0")
+        self.assertEqual([], user.lost())
 
 
 class OthersOnRedis(Others):
