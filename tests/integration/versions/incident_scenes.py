@@ -117,7 +117,8 @@ def the_restore_comes_before_the_silos(stage):
 
 
 def a_machine_wakes_after_four_releases(stage):
-    stage.deploy("a")
+    """The machine has two silos. If three fell silent at once, the tracker could pause the expiry of their leases."""
+    stage.deploy("a", count=2)
     stage.until_listed("a", "PROVEN +current")
     stage.accept("b")
     stage.suspend("a")
