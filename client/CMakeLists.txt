@@ -1,6 +1,2 @@
 # libqvt has its public headers in include/. dotnet/run.sh builds the packages for .NET.
 add_subdirectory(lib)
-
-if(QVT_PROGRAMS)
-    add_subdirectory(qvtctl)
-endif()

@@ -28,8 +28,8 @@ set(suites
     unit/server/gateway
     unit/server/app
     unit/client/lib
-    unit/client/qvtctl
-    unit/client/qvtctl/agent
+    unit/qvtctl
+    unit/qvtctl/agent
     golden
     unit/json
     conformance

@@ -164,7 +164,7 @@ soak_clang() {
 
 build_arm64() {
     "$root/tests/packaging/arm64.sh" unpack
-    build arm64 -k 0 {common,client,server,examples,tools/generator,tools/packaging}/all tests/unit/{base,rules,rpc/wire,rpc/http2}/all
+    build arm64 -k 0 {common,client,qvtctl,server,examples,tools/generator,tools/packaging}/all tests/unit/{base,rules,rpc/wire,rpc/http2}/all
 }
 
 soak_arm64() {

@@ -21,12 +21,12 @@ install_node_modules() {
 build_long_tests() {
     require npm install_node_modules
     require build-asan build asan -k 0 long_tests \
-        {common,client,server,examples,tools/{generator,packaging},tests/{conformance,integration}}/all
+        {common,client,qvtctl,server,examples,tools/{generator,packaging},tests/{conformance,integration}}/all
 }
 
 # What the tests with threads need, and nothing else.
 build_tsan() {
-    build tsan -k 0 server/all client/all fuzz_client \
+    build tsan -k 0 server/all client/all qvtctl/all fuzz_client \
         examples/all tests/unit/client/lib/all tests/unit/rpc/call/all tests/integration/libqvt/all hooked_host
 }
 

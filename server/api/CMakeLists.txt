@@ -19,27 +19,27 @@ qvt_library(qvt_api
         find/many_silos.c
         find/response.c
         find/routes.c
-        methods/actor_type.c
         methods/audit.c
         methods/capabilities.c
-        methods/change_check.c
         methods/cluster.c
-        methods/drain.c
         methods/heartbeat.c
-        methods/home_loads.c
-        methods/homes.c
         methods/policy.c
-        methods/proxies.c
-        methods/rollback_warnings.c
-        methods/rollout.c
-        methods/rollout_wait.c
-        methods/rollout_warnings.c
-        methods/service.c
         methods/silo.c
-        methods/silo_ready.c
         methods/snapshot.c
-        methods/stop_check.c
-        methods/traffic.c
+        methods/drains/drain.c
+        methods/drains/stop_check.c
+        methods/guard/proxies.c
+        methods/guard/traffic.c
+        methods/homes/home_loads.c
+        methods/homes/homes.c
+        methods/rollouts/actor_type.c
+        methods/rollouts/change_check.c
+        methods/rollouts/rollback_warnings.c
+        methods/rollouts/rollout.c
+        methods/rollouts/rollout_wait.c
+        methods/rollouts/rollout_warnings.c
+        methods/rollouts/service.c
+        methods/rollouts/silo_ready.c
         problems/builds.c
         problems/calls.c
         problems/closed_types.c

@@ -203,7 +203,7 @@ void rollout_log_on_change(struct cluster *cluster, const struct change *change)
 /* Frees what rollout_log_on_change keeps. */
 void rollout_log_forget(struct cluster *cluster);
 
-/* ---- methods/drain.c ---- */
+/* ---- methods/drains/drain.c ---- */
 
 /* The functions of a drains_gate, whose data is the cluster. */
 void drain_check_stop(void *data, struct open_drain *open);

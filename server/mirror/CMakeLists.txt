@@ -5,9 +5,7 @@ qvt_library(qvt_mirror
         cluster.c
         conflict.c
         contracts.c
-        decisions.c
         find.c
-        lost_store.c
         many.c
         mirror.c
         policy.c
@@ -20,6 +18,8 @@ qvt_library(qvt_mirror
         drains/drain.c
         guard/silo_notes.c
         homes/homes.c
+        recovery/decisions.c
+        recovery/lost_store.c
         rollouts/claim.c
         rollouts/ended_pins.c
         rollouts/lineup.c

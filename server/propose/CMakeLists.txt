@@ -6,10 +6,8 @@ qvt_library(qvt_propose
         command.c
         draft.c
         liveness.c
-        lost_store.c
         policy.c
         policy_apply.c
-        put_back.c
         register.c
         request_check.c
         silo.c
@@ -21,6 +19,8 @@ qvt_library(qvt_propose
         homes/homes_move.c
         homes/homes_register.c
         homes/predecessors.c
+        recovery/lost_store.c
+        recovery/put_back.c
         rollouts/caller_check.c
         rollouts/lineup_edit.c
         rollouts/owner.c

@@ -8,7 +8,7 @@
 #include "quark/version/v1/upgrade.fields.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
-#include "server/mirror/decisions.h"
+#include "server/mirror/recovery/decisions.h"
 
 /* Each kind has a row in command.c. */
 enum command_kind {

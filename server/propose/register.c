@@ -18,7 +18,7 @@
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
 #include "server/propose/homes/homes.h"
-#include "server/propose/lost_store.h"
+#include "server/propose/recovery/lost_store.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 #include "server/propose/silo.h"

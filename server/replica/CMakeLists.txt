@@ -10,9 +10,9 @@ qvt_library(qvt_replica
         head_check.c
         heartbeat.c
         live_silo.c
-        recovery.c
         replica.c
-        view.c
         homes/hold.c
         homes/homes.c
+        recovery/recovery.c
+        recovery/view.c
     LINK qvt_store qvt_propose qvt_base)

@@ -32,9 +32,9 @@
 #include "server/record/table.h"
 #include "server/replica/deletion.h"
 #include "server/replica/head_check.h"
-#include "server/replica/recovery.h"
+#include "server/replica/recovery/recovery.h"
 #include "server/replica/replica_state.h"
-#include "server/replica/view.h"
+#include "server/replica/recovery/view.h"
 
 #define BATCH_CHANGES_MAX 100u
 #define BATCH_BYTES_MAX (1u << 20)

@@ -16,9 +16,9 @@
 #include "base/minmax.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/replica/commit.h"
-#include "server/replica/recovery.h"
+#include "server/replica/recovery/recovery.h"
 #include "server/replica/replica_state.h"
-#include "server/replica/view.h"
+#include "server/replica/recovery/view.h"
 
 /* ---- waiting until the store has replicated its data ---- */
 

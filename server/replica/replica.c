@@ -17,9 +17,9 @@
 #include "server/replica/deletion.h"
 #include "server/replica/expiry.h"
 #include "server/replica/head_check.h"
-#include "server/replica/recovery.h"
+#include "server/replica/recovery/recovery.h"
 #include "server/replica/replica_state.h"
-#include "server/replica/view.h"
+#include "server/replica/recovery/view.h"
 
 /* ---- lifetime ---- */
 

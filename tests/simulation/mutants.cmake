@@ -22,7 +22,7 @@ qvt_mutant(retry_applied_twice server/propose/batch.c
 qvt_mutant(actor_goes_back common/rules/rollouts/rollout.c
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
-qvt_mutant(drain_without_check server/api/methods/drain.c
+qvt_mutant(drain_without_check server/api/methods/drains/drain.c
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force")
 qvt_mutant(asked_for_and_retirable server/control/drains/versions.c
@@ -86,10 +86,10 @@ qvt_mutant(always_ready server/mirror/rollouts/ready.c
 qvt_mutant(too_few_ready server/mirror/rollouts/ready.c
     "type->target.ready <"
     "type->target.ready + 1 <" --releases)
-qvt_mutant(stop_stays_lost server/propose/put_back.c
+qvt_mutant(stop_stays_lost server/propose/recovery/put_back.c
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases)
-qvt_mutant(cordon_stays_lost server/propose/put_back.c
+qvt_mutant(cordon_stays_lost server/propose/recovery/put_back.c
     "if (lost->has_scheduling) {\n        return put_dead_silo"
     "if (lost->has_drain) {\n        return put_dead_silo" --releases)
 qvt_mutant(replaced_starts_again server/propose/rollouts/type_rollout.c
@@ -140,7 +140,7 @@ qvt_mutant(needed_build_drains server/propose/drains/drain.c
 qvt_mutant(drain_goes_on server/propose/drains/needed_builds.c
     "need == NULL && need_has_callers("
     "need != NULL && need_has_callers(" --callers)
-qvt_mutant(needs_not_listed server/api/methods/service.c
+qvt_mutant(needs_not_listed server/api/methods/rollouts/service.c
     "need.cause == NEED_NONE"
     "need.cause != NEED_DOUBT" --callers)
 qvt_mutant(no_silo_held server/mirror/rollouts/ready.c

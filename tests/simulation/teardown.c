@@ -1,4 +1,4 @@
-/* Each step begins with a call of ListServices, as in client/qvtctl/release/teardown.c. Where qvtctl reads silos and
+/* Each step begins with a call of ListServices, as in qvtctl/release/teardown.c. Where qvtctl reads silos and
  * drains with linearizable reads, the model reads the store directly. */
 #include "tests/simulation/teardown.h"
 

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-FOLDERS = ("common", "server", "client", "tools/generator")
+FOLDERS = ("common", "server", "client", "qvtctl", "tools/generator")
 WALL = re.compile(r"\b(\w*wall_us|time|gettimeofday|timespec_get|mktime|uv_gettimeofday)\s*\(|\b(CLOCK_REALTIME)\b")
 # These wait until a moment of the wall clock, unless the condition was made for another clock.
 TIMED_WAIT = re.compile(r"\b(pthread_cond_timedwait|pthread_mutex_timedlock|sem_timedwait|mtx_timedlock|cnd_timedwait)\s*\(")
@@ -36,11 +36,11 @@ ALLOWED = {
     ("server/store/redis/call.c", "redis_call_init"): CLOCK,
     ("server/app/standstill.c", "wall_us"): CLOCK,
     ("common/base/portable.c", "portable_sem_wait_until"): "musl has no other timed wait; the monotonic clock ends it",
-    ("client/qvtctl/wrapper/slots_file.c", "slots_file_set"):
+    ("qvtctl/wrapper/slots_file.c", "slots_file_set"):
         "any language reads this clock; a monotonic timer also empties the file",
-    ("client/qvtctl/proxy/planner.c", "describe_server"):
+    ("qvtctl/proxy/planner.c", "describe_server"):
         "a proxy that restarts needs the age of a silo; a monotonic timer also ends the silo's start",
-    ("client/qvtctl/agent/feed.c", "ask_for_events"): "Docker dates its events by it; after a step, lists correct the silos",
+    ("qvtctl/agent/feed.c", "ask_for_events"): "Docker dates its events by it; after a step, lists correct the silos",
     ("server/control/guard/starting.c", "starting_is_possible"): AGE,
     ("common/base/log.c", "put_time"): SHOWN,
     ("server/gateway/metrics/process_stats.c", "start_time_us"): SHOWN,
@@ -53,9 +53,9 @@ ALLOWED = {
     ("server/replica/commit.c", "begin_batch"):
         "records keep when a silo registered; if the clock was set back, a power cut may count as several crashes",
     ("server/replica/commit.c", "propose_command"): KEPT,
-    ("server/api/methods/change_check.c", "propose"): KEPT,
-    ("server/replica/recovery.c", "make_refill"): KEPT,
-    ("server/replica/recovery.c", "replica_began_empty_us"):
+    ("server/api/methods/rollouts/change_check.c", "propose"): KEPT,
+    ("server/replica/recovery/recovery.c", "make_refill"): KEPT,
+    ("server/replica/recovery/recovery.c", "replica_began_empty_us"):
         "an incarnation is a time of the wall clock; if the clock was set back, the status may not report a lost store",
     ("server/api/write.c", "creates_cluster"): KEPT,
     ("server/api/api.c", "api_new"):
@@ -64,20 +64,20 @@ ALLOWED = {
     ("server/api/methods/cluster.c", "encode_cluster"): SHOWN,
     ("client/lib/local/cluster.c", "local_cluster_put"): KEPT,
     ("client/lib/local/write.c", "decide"): KEPT,
-    ("client/qvtctl/commands/audit.c", "read_moment"): "people give an age, and entries keep a wall time",
-    ("client/qvtctl/release/trial/trial.c", "is_skip_ordered"):
+    ("qvtctl/commands/audit.c", "read_moment"): "people give an age, and entries keep a wall time",
+    ("qvtctl/release/trial/trial.c", "is_skip_ordered"):
         "a skip ends at a wall time; with a wrong clock, a policy without 0 % is refused late or needlessly",
-    ("client/qvtctl/commands/store.c", "make_first"): KEPT,
-    ("client/qvtctl/cli/output/table.c", "table_add_age"): SHOWN,
-    ("client/qvtctl/commands/snapshot.c", "snapshot_from_lists"): KEPT,
+    ("qvtctl/commands/store.c", "make_first"): KEPT,
+    ("qvtctl/cli/output/table.c", "table_add_age"): SHOWN,
+    ("qvtctl/commands/snapshot.c", "snapshot_from_lists"): KEPT,
     ("server/control/homes/balancer.c", "move_slots"): "terms are wall times; after a step of the clock, a rest may end early",
     ("server/api/problems/problems.c", "problems_as_warnings"): "after a step, a problem comes or goes early or late",
     ("server/replica/expiry_delay.c", "replica_load_pause"): AGE,
     ("server/replica/expiry.c", "replica_arm_purge"): AGE,
     ("server/replica/live_silo.c", "begun_us"): AGE,
-    ("server/replica/view.c", "replica_keep_view"): AGE,
-    ("server/replica/recovery.c", "time_awaited_drains"): AGE,
-    ("server/replica/recovery.c", "replica_update_beginning"): AGE,
+    ("server/replica/recovery/view.c", "replica_keep_view"): AGE,
+    ("server/replica/recovery/recovery.c", "time_awaited_drains"): AGE,
+    ("server/replica/recovery/recovery.c", "replica_update_beginning"): AGE,
     ("server/replica/expiry.c", "replica_check_purge"): AGE,
     ("server/control/callers/demand.c", "demand_now_us"): WINDOWS,
     ("server/control/guard/traffic.c", "encode_baselines"): TOLD,
@@ -86,7 +86,7 @@ ALLOWED = {
     ("server/control/guard/traffic.c", "encode_totals"): CHARTED,
     ("server/control/guard/traffic.c", "read_time_us"): CHARTED,
     ("server/control/guard/recordings.c", "find_or_begin_recordings"): AGE,
-    ("server/api/methods/traffic.c", "encode_period"): SHOWN,
+    ("server/api/methods/guard/traffic.c", "encode_period"): SHOWN,
     ("server/control/rollouts/measure.c", "join_late"): AGE,
     ("server/control/guard/reports.c", "find_age_us"): AGE,
     ("server/control/rollouts/actor_type.c", "orphaned_left_us"): AGE,

@@ -59,25 +59,25 @@ MAY_INCLUDE = {
     "client/lib/host": THIN_CLIENT + ["client/lib/local"],
     "client/lib/client_new.c": THIN_CLIENT + ["client/lib/local"],
     # qvtctl and libqvt use one rule to tell a tracker from another program.
-    "client/qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
-    "client/qvtctl/rollout": BELOW_CLI + ["client/qvtctl/cli"],
-    "client/qvtctl/wrapper": BELOW_CLI + ["client/qvtctl/cli", "client/lib/host/life/detached.h"],
-    "client/qvtctl/agent": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper"],
-    "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/rollout", "client/qvtctl/wrapper/process.h",
-                                          "client/qvtctl/agent/compose_build.h"],
-    "client/qvtctl/proxy": BELOW_CLI + ["client/qvtctl/cli"],
-    "client/qvtctl/proxy/known_routes.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/lib/cache/routes.h"],
-    "client/qvtctl/proxy/haproxy": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/qvtctl/wrapper/process.h"],
+    "qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
+    "qvtctl/rollout": BELOW_CLI + ["qvtctl/cli"],
+    "qvtctl/wrapper": BELOW_CLI + ["qvtctl/cli", "client/lib/host/life/detached.h"],
+    "qvtctl/agent": BELOW_CLI + ["qvtctl/cli", "qvtctl/wrapper"],
+    "qvtctl/release": BELOW_CLI + ["qvtctl/cli", "qvtctl/rollout", "qvtctl/wrapper/process.h", "qvtctl/agent/compose_build.h"],
+    "qvtctl/proxy": BELOW_CLI + ["qvtctl/cli"],
+    "qvtctl/proxy/known_routes.c": BELOW_CLI + ["qvtctl/cli", "qvtctl/proxy", "client/lib/cache/routes.h"],
+    "qvtctl/proxy/haproxy": BELOW_CLI + ["qvtctl/cli", "qvtctl/proxy", "qvtctl/wrapper/process.h"],
     # Only the router joins the general parts with those for HAProxy.
-    "client/qvtctl/proxy/router.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
-    "client/qvtctl/proxy/router.h": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
-    "client/qvtctl/commands": BELOW_CLI + ["client/qvtctl"],
+    "qvtctl/proxy/router.c": BELOW_CLI + ["qvtctl/cli", "qvtctl/proxy"],
+    "qvtctl/proxy/router.h": BELOW_CLI + ["qvtctl/cli", "qvtctl/proxy"],
+    "qvtctl/commands": BELOW_CLI + ["qvtctl"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 
 # In these layers, a feature has a subfolder, which belongs to the layer. The files at the top are the core: the version tracker.
-FEATURES = ("rollouts", "guard", "homes", "drains", "callers")
-LAYERS_WITH_FEATURES = ("common/rules", "server/record", "server/mirror", "server/propose", "server/replica", "server/control")
+FEATURES = ("rollouts", "guard", "homes", "drains", "callers", "recovery")
+LAYERS_WITH_FEATURES = ("common/rules", "server/record", "server/mirror", "server/propose", "server/replica", "server/control",
+                        "server/api/methods")
 
 # Core file → the features that it may include. No other core file may include one.
 MAY_INCLUDE_FEATURES = {
@@ -93,29 +93,33 @@ MAY_INCLUDE_FEATURES = {
     "server/mirror/conflict.c": ["rollouts"],
     "server/mirror/contracts.c": ["rollouts"],
     "server/mirror/contracts.h": ["rollouts"],
-    "server/mirror/decisions.c": ["drains", "homes", "rollouts"],
     "server/mirror/invariants.c": ["rollouts"],
     "server/mirror/touched_types.c": ["rollouts"],
     "server/mirror/version_set.h": ["rollouts"],
     "server/propose/audit.c": ["rollouts"],
     "server/propose/cluster.c": ["homes"],
     "server/propose/command.c": ["rollouts"],
+    "server/propose/command.h": ["recovery"],
     "server/propose/draft.c": ["drains", "guard", "rollouts"],
     "server/propose/liveness.c": ["homes"],
     "server/propose/policy.c": ["rollouts"],
-    "server/propose/put_back.c": ["drains", "rollouts"],
-    "server/propose/register.c": ["homes", "rollouts"],
+    "server/propose/register.c": ["homes", "recovery", "rollouts"],
     "server/propose/silo.c": ["drains", "homes", "rollouts"],
-    "server/propose/snapshot.c": ["rollouts"],
+    "server/propose/snapshot.c": ["recovery", "rollouts"],
+    "server/replica/commit.c": ["recovery"],
     "server/replica/expiry.c": ["rollouts"],
-    "server/replica/head_check.c": ["rollouts"],
+    "server/replica/head_check.c": ["recovery", "rollouts"],
     "server/replica/home_rule.h": ["homes"],
-    "server/replica/recovery.c": ["drains"],
+    "server/replica/replica.c": ["recovery"],
     "server/replica/replica_state.h": ["homes"],
-    "server/replica/view.c": ["homes", "rollouts"],
     "server/control/controller.c": ["homes", "rollouts"],
     "server/control/controller.h": ["callers", "drains", "guard", "homes", "rollouts"],
     "server/control/exchange.h": ["guard"],
+    "server/api/methods/audit.c": ["homes"],
+    "server/api/methods/heartbeat.c": ["rollouts"],
+    "server/api/methods/policy.c": ["rollouts"],
+    "server/api/methods/silo.c": ["rollouts"],
+    "server/api/methods/snapshot.c": ["homes", "rollouts"],
 }
 
 # A file below one of these must be in a layer.

@@ -23,7 +23,7 @@ NAMED_SECTION = re.compile(r"(?<![\w.-])(?!RFC\b|HTML\b)(?:([A-Z]{3,}) §|(SPEC|
 # `mirror/apply.c` or `holder.h` in a comment of the product, or in a page that maps the code.
 NAMED_SOURCE = re.compile(r"(?<![\w/.<*-])[\w/]+\.[ch]\b(?![.\w])")
 MAPS = ("docs/internals/architecture.md", "docs/internals/guard.md", "common/rules/guard/README.md", "server/README.md",
-        "client/README.md")
+        "client/README.md", "qvtctl/README.md")
 # "`is_silent` in `guard/verdict.c`" in a page that maps the code.
 NAMED_FUNCTION = re.compile(r"`(\w+)` in `([\w/]+\.(?:c|h|py|cs))`")
 # "Test: small_difference_passes" in a comment of the product.
@@ -31,7 +31,7 @@ NAMED_TEST = re.compile(r"\bTests?:[\s*]+([a-z]\w*_\w+)")
 # The definition of a function in C, in Python, or of a test in C#.
 DEFINITION = re.compile(r"^(?:\w[^(\n]*?|\s*def |\s*public async Task )\b(\w+)\(", re.MULTILINE)
 C_COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
-PRODUCT = ("common/", "server/", "client/")
+PRODUCT = ("common/", "server/", "client/", "qvtctl/")
 PAGES = (".md",)
 SOURCES = (".c", ".h", ".cc", ".py", ".js", ".cs", ".lua", ".proto", ".sh", ".cmake", ".txt", ".in", ".yml", ".yaml")
 NOT_OURS = ("proto/google/", "generated/", "tests/conformance/generated/")

@@ -137,11 +137,11 @@ class Layers(Scratch):
         self.expect_fault("client/lib/core/a.c", '"client/lib/local/cluster.h"', "must not include client/lib/local")
 
     def test_cli_does_not_include_the_server(self):
-        self.expect_fault("client/qvtctl/cli/a.c", '"server/store/store.h"', "must not include server/store")
+        self.expect_fault("qvtctl/cli/a.c", '"server/store/store.h"', "must not include server/store")
 
     def expect_below_commands(self, part):
-        self.write("client/qvtctl/commands/all.h", "")
-        self.expect_fault(f"client/qvtctl/{part}/a.c", '"client/qvtctl/commands/all.h"', "must not include client/qvtctl/commands")
+        self.write("qvtctl/commands/all.h", "")
+        self.expect_fault(f"qvtctl/{part}/a.c", '"qvtctl/commands/all.h"', "must not include qvtctl/commands")
 
     def test_cli_does_not_include_the_commands(self):
         self.expect_below_commands("cli")
@@ -153,8 +153,8 @@ class Layers(Scratch):
         self.expect_below_commands("wrapper")
 
     def test_cli_does_not_include_the_release(self):
-        self.write("client/qvtctl/release/release.h", "")
-        self.expect_fault("client/qvtctl/cli/a.c", '"client/qvtctl/release/release.h"', "must not include client/qvtctl/release")
+        self.write("qvtctl/release/release.h", "")
+        self.expect_fault("qvtctl/cli/a.c", '"qvtctl/release/release.h"', "must not include qvtctl/release")
 
     def test_generator_does_not_include_rpc(self):
         self.expect_fault("tools/generator/a.c", '"rpc/call/call.h"', "must not include common/rpc/call")
@@ -163,8 +163,8 @@ class Layers(Scratch):
         self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is not a path from the source root")
 
     def test_general_parts_of_the_proxy_do_not_include_those_for_haproxy(self):
-        self.write("client/qvtctl/proxy/haproxy/backend.h", "")
-        self.expect_fault("client/qvtctl/proxy/a.c", '"client/qvtctl/proxy/haproxy/backend.h"', "must not include client/qvtctl/proxy/haproxy")
+        self.write("qvtctl/proxy/haproxy/backend.h", "")
+        self.expect_fault("qvtctl/proxy/a.c", '"qvtctl/proxy/haproxy/backend.h"', "must not include qvtctl/proxy/haproxy")
 
     def test_every_folder_has_a_layer(self):
         self.write("server/extra/a.c", "")

@@ -22,7 +22,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 KNOWN = Path(__file__).with_name("analyzer_known.txt")
-PRODUCTS = ("common", "server", "client", "tools")
+PRODUCTS = ("common", "server", "client", "qvtctl", "tools")
 RECENT_COMMITS = 100
 # How many states of a function the analyzer looks at before it gives up: a third of its default, in a third of the time.
 DEPTH = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=75000")]

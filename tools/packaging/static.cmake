@@ -19,7 +19,7 @@ endif()
 string(APPEND CMAKE_C_STANDARD_LIBRARIES " -lgumbo -lhiredis -lnghttp2 -lprotobuf-c -l${uv} -lxxhash -lyaml"
     " -lgnutls -lhogweed -lnettle -lgmp -ltasn1 -lidn2 -lunistring -lz -lm")
 
-qvt_program(qvtctl_static SOURCES "${PROJECT_SOURCE_DIR}/client/qvtctl/commands/static.c" $<TARGET_OBJECTS:qvtctl> LINK qvtctl_parts)
+qvt_program(qvtctl_static SOURCES "${PROJECT_SOURCE_DIR}/qvtctl/commands/static.c" $<TARGET_OBJECTS:qvtctl> LINK qvtctl_parts)
 set_target_properties(qvtctl_static PROPERTIES QVT_STATIC ON EXCLUDE_FROM_ALL ON)
 # static.sh reads the map to learn whose licences apply.
 target_link_options(qvtctl_static PRIVATE -static-pie "LINKER:--gc-sections,-Map=${PROJECT_BINARY_DIR}/qvtctl_static.map")

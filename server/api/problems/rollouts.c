@@ -5,7 +5,7 @@
 #include "base/utf8.h"
 #include "server/mirror/drains/drain.h"
 #include "server/api/loads.h"
-#include "server/api/methods/rollout_wait.h"
+#include "server/api/methods/rollouts/rollout_wait.h"
 #include "server/api/problems/problems.h"
 
 #define PART_MAX 1024u

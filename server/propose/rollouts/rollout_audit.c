@@ -10,7 +10,7 @@
 #define WHOLE_TYPES_BYTES 1024u
 
 /* The filter by type needs all types in one entry. After a loss of data, trackers also need them in each decision about
- * a rollout without a service (mirror/decisions.c). */
+ * a rollout without a service (mirror/recovery/decisions.c). */
 bool rollout_audit_names_all_types(uint32_t event, const struct image *before, const struct image *after)
 {
     const rollout_message *now = image_message(after), *old = before == NULL ? NULL : image_message(before);

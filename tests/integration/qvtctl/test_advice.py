@@ -744,7 +744,7 @@ class Sources(harness.TestCase):
     def test_each_command_in_a_message_exists_and_has_its_flags(self):
         root = Path(__file__).resolve().parents[3]
         flags = {}
-        for path in (path for folder in ("server", "client", "common") for path in (root / folder).rglob("*.c")):
+        for path in (path for folder in ("server", "client", "qvtctl", "common") for path in (root / folder).rglob("*.c")):
             code = re.sub(r'/\* .*?\*/|"\n\s*"', "", path.read_text(), flags=re.DOTALL)
             for words, rest in self.WRITTEN.findall(code) + self.BUILT.findall(code):
                 flags.setdefault(words, set()).update(re.findall("--[a-z-]+", rest))

@@ -1,6 +1,6 @@
 foreach(path IN ITEMS
-        conflict decisions history many memory rejections version_set walk
-        rollouts/type_state)
+        conflict history many memory rejections version_set walk
+        recovery/decisions rollouts/type_state)
     cmake_path(GET path FILENAME module)
     qvt_test(server_mirror_${module}_test SOURCES ${path}_test.c LINK mirror_scene test_support)
 endforeach()

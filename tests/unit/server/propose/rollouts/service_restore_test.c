@@ -3,7 +3,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/mirror/lost_store.h"
+#include "server/mirror/recovery/lost_store.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/rollouts/claim_scene.h"

@@ -1,0 +1,54 @@
+#include "qvtctl/cli/library.h"
+
+#include <string.h>
+
+#include "base/secrets.h"
+#include "base/trim.h"
+#include "qvtctl/cli/output/report.h"
+#include "qvtctl/cli/request.h"
+
+static void read_endpoints(qvt_client_options *options, struct arena *memory, const char *list)
+{
+    const size_t most = strlen(list) / 2 + 1;
+    const char **endpoints = command_alloc(memory, most * sizeof *endpoints);
+    options->endpoint_count = trim_list(request_copy_text(memory, list), endpoints, most);
+    options->endpoints = endpoints;
+}
+
+/* libqvt does not read the environment if it gets endpoints, so it would not notice an empty variable for TLS. */
+static qvt_status check_token(const struct settings *settings, qvt_error *error)
+{
+    char header[AUTHORIZATION_MAX];
+    const qvt_status status = environment_authorize(header, settings->environment, NULL, settings->token_file,
+                                                    command_uses_tls(settings), error);
+    secrets_wipe(header, sizeof header);
+    return status;
+}
+
+enum exit_code library_options(qvt_client_options *out, const struct invocation *invocation)
+{
+    const struct settings *settings = invocation->settings;
+    qvt_error error;
+
+    *out = (qvt_client_options)QVT_CLIENT_OPTIONS_INIT;
+    read_endpoints(out, invocation->memory, settings->endpoints);
+    if (out->endpoint_count == 0) {
+        return report(EXIT_USAGE, "--endpoint is empty");
+    }
+    if (check_token(settings, &error) != QVT_OK) {
+        (void)report_error(&error);
+        return EXIT_USAGE;
+    }
+
+    out->cluster = settings->cluster;
+    out->default_timeout_ms = command_milliseconds(settings->timeout, 0);
+    out->token_file = settings->token_file != NULL ? settings->token_file : settings->environment->token_file;
+    out->token = out->token_file == NULL ? settings->environment->token : NULL;
+
+    out->tls = settings->tls;
+    out->tls_authority_file = settings->tls_ca;
+    out->tls_certificate_file = settings->tls_cert;
+    out->tls_key_file = settings->tls_key;
+    out->tls_server_name = settings->tls_server_name;
+    return EXIT_DONE;
+}

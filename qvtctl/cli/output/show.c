@@ -1,0 +1,141 @@
+#include "qvtctl/cli/output/show.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/utf8.h"
+#include "protobuf-c/quark/version/v1/policy.pb-c.h"
+#include "quark/version/v1/policy.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
+
+const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room)
+{
+    const ProtobufCEnumValue *found = protobuf_c_enum_descriptor_get_value(type, value);
+    if (found == NULL) {
+        snprintf(room, 12, "%d", value);
+        return room;
+    }
+    /* SILO_STATUS_UNSPECIFIED shows what all names of the type begin with. */
+    const char *prefix_end = strstr(type->values[0].name, "UNSPECIFIED");
+    return found->name + (prefix_end != NULL ? prefix_end - type->values[0].name : 0);
+}
+
+const char *show_silo_status(int status, char *room)
+{
+    return show_enum(&quark__version__v1__silo_status__descriptor, status, room);
+}
+
+const char *show_scheduling(int scheduling, char *room)
+{
+    return show_enum(&quark__version__v1__scheduling__descriptor, scheduling, room);
+}
+
+const char *show_no_older(const Quark__Version__V1__Policy *policy)
+{
+    return policy->no_older ? ",no-older" : "";
+}
+
+const char *show_mode(const Quark__Version__V1__Policy *policy, char *room)
+{
+    int mode = (int)policy->mode;
+    if (mode == COMPATIBILITY_MODE_UNSPECIFIED && policy->range[0] == '\0' && policy->actor_type[0] != '\0') {
+        return SHOW_DEFAULT;
+    }
+    if (mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        mode = policy->range[0] != '\0' ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_STRICT;
+    }
+    return show_enum(&quark__version__v1__compatibility_mode__descriptor, mode, room);
+}
+
+const char *show_selector(const Quark__Version__V1__Policy *policy, char *room)
+{
+    int selector = (int)policy->selector;
+    if (selector == SELECTOR_UNSPECIFIED && policy->actor_type[0] != '\0') {
+        return SHOW_DEFAULT;
+    }
+    if (selector == SELECTOR_UNSPECIFIED) {
+        selector = SELECTOR_ALL;
+    }
+    return show_enum(&quark__version__v1__selector__descriptor, selector, room);
+}
+
+const char *show_version(const char *typed, const char *version)
+{
+    return typed[0] != '\0' ? typed : version;
+}
+
+const char *show_type_version(const Quark__Version__V1__AssemblyVersionInfo *info)
+{
+    return info == NULL ? "" : show_version(info->typed_version, info->version);
+}
+
+const char *show_address(const char *address, uint32_t port, char *room)
+{
+    bool is_v6 = strchr(address, ':') != NULL && address[0] != '['; /* some silos write the brackets themselves */
+    if (address[0] == '\0') {
+        return ""; /* a restored silo that has not registered yet */
+    }
+    snprintf(room, SHOW_ADDRESS_MAX, "%s%s%s:%u", is_v6 ? "[" : "", address, is_v6 ? "]" : "", (unsigned)port);
+    return room;
+}
+
+const char *show_milliseconds(uint64_t milliseconds, char *room)
+{
+    if (milliseconds % 1000 == 0) {
+        snprintf(room, 24, "%llus", (unsigned long long)(milliseconds / 1000));
+    } else {
+        snprintf(room, 24, "%.1fs", (double)milliseconds / 1000);
+    }
+    return room;
+}
+
+const char *show_duration(const Google__Protobuf__Duration *duration, char *room)
+{
+    return show_milliseconds((uint64_t)duration->seconds * 1000 + (uint64_t)(duration->nanos / 1000000), room);
+}
+
+const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
+{
+    struct tm parts;
+    time_t seconds = time != NULL ? (time_t)time->seconds : 0;
+    size_t len = 0;
+    if (time != NULL && gmtime_r(&seconds, &parts) != NULL) {
+        len = strftime(room, SHOW_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    }
+    room[len] = '\0';
+    return room;
+}
+
+#define CALLERS_SHOWN 5
+
+void show_callers(struct text_table *table, Quark__Version__V1__Caller *const *callers, size_t count)
+{
+    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 80)] = "";
+    char room[12];
+    size_t len = 0;
+
+    for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
+        const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
+        bool is_served = (int)callers[i]->unserved == EMPTY_REASON_UNSPECIFIED;
+        int added = snprintf(
+            text + len, sizeof text - len, "%s%s (%" PRIu64 "%s%s)", i > 0 ? ", " : "", UTF8_SHORT_TEXT(name),
+            callers[i]->finds, is_served ? "" : ", gets no silo: ",
+            is_served ? "" : show_enum(&quark__version__v1__empty_reason__descriptor, (int)callers[i]->unserved, room));
+        len += (size_t)added;
+    }
+
+    if (count > CALLERS_SHOWN) {
+        (void)snprintf(text + len, sizeof text - len, " and %zu more", count - CALLERS_SHOWN);
+    }
+    table_add_text(table, text);
+}
+
+void show_add_warnings(struct text_table *table, char *const *warnings, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        table_add_text(table, "warning");
+        table_add_styled(table, STYLE_WARNING, "%s", warnings[i]);
+    }
+}

@@ -1,0 +1,562 @@
+/* qvtctl snapshot save, show and restore. snapshot_file.h has the format of the files.
+ *
+ * `save` asks for the snapshot of each cluster, and writes the file only if it got all of them. If the tracker lacks
+ * GetSnapshot, qvtctl builds the snapshot from the lists of policies and silos.
+ *
+ * `restore` first makes a dry run for every cluster. If a record is newer than the snapshot, it changes nothing
+ * without --force. Then it restores the clusters one by one. If one fails, those before it stay restored, and the
+ * error says how many they are. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "qvtctl/cli/ask.h"
+#include "qvtctl/cli/output/json.h"
+#include "qvtctl/cli/output/output.h"
+#include "qvtctl/cli/output/report.h"
+#include "qvtctl/cli/output/show.h"
+#include "qvtctl/cli/output/table.h"
+#include "qvtctl/cli/request.h"
+#include "qvtctl/commands/all.h"
+#include "qvtctl/commands/snapshot_file.h"
+#include "qvtctl/commands/undo.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/policy.fields.h"
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+
+/* ---- snapshots of trackers that lack GetSnapshot ---- */
+
+typedef Quark__Version__V1__Snapshot snapshot_message;
+
+/* A new record, without a value. */
+static Quark__Version__V1__Record *add_record(struct session *session, snapshot_message *snapshot,
+                                              Quark__Version__V1__RecordKind kind, char *key)
+{
+    struct arena *memory = &session->memory;
+    void *items = snapshot->records;
+    Quark__Version__V1__SnapshotRecord *item =
+        (void *)request_new_message(memory, &quark__version__v1__snapshot_record__descriptor);
+    item->record = (void *)request_new_message(memory, &quark__version__v1__record__descriptor);
+    item->record->kind = kind;
+    item->record->key = key;
+
+    *(void **)request_append(memory, &items, &snapshot->n_records, sizeof(void *)) = item;
+    snapshot->records = items;
+    return item->record;
+}
+
+static qvt_status add_policies(struct session *session, snapshot_message *snapshot)
+{
+    const struct rpc *rpc = &command_policy_list.rpc;
+    Quark__Version__V1__ListPoliciesRequest *request = ask_new_request(session, rpc);
+    request->cluster = snapshot->cluster;
+    request->linearizable = true;
+    const Quark__Version__V1__ListPoliciesResponse *list = ask_tracker(session, rpc, &request->base);
+
+    for (size_t i = 0; list != NULL && i < list->n_policies; i++) {
+        Quark__Version__V1__Record *record = add_record(
+            session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY, list->policies[i]->actor_type);
+        record->value_case = QUARK__VERSION__V1__RECORD__VALUE_POLICY;
+        record->policy = list->policies[i];
+    }
+    snapshot->position = list != NULL ? list->position : NULL;
+    return session->error.status;
+}
+
+/* Adds the silo as GetSnapshot would, if operators have set its scheduling. */
+static void add_silo(struct session *session, snapshot_message *snapshot, const Quark__Version__V1__SiloInfo *silo)
+{
+    bool drains = (int)silo->scheduling == SCHEDULING_DRAINING;
+    bool is_dead = (int)silo->status == SILO_STATUS_DEAD;
+    if (silo->scheduling <= QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE || (drains && is_dead)) {
+        return;
+    }
+
+    Quark__Version__V1__Record *record =
+        add_record(session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO, silo->silo_id);
+    record->value_case = QUARK__VERSION__V1__RECORD__VALUE_SILO;
+    record->silo = (void *)request_new_message(&session->memory, &quark__version__v1__silo_info__descriptor);
+    record->silo->silo_id = silo->silo_id;
+    record->silo->incarnation = silo->incarnation;
+    record->silo->scheduling = silo->scheduling;
+    record->silo->scheduling_after_drain = silo->scheduling_after_drain;
+}
+
+static qvt_status add_silos(struct session *session, snapshot_message *snapshot)
+{
+    const struct rpc *rpc = &command_silo_list.rpc;
+    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, rpc);
+    request->cluster = snapshot->cluster;
+    request->linearizable = true;
+    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, rpc, &request->base);
+    for (size_t i = 0; list != NULL && i < list->n_silos; i++) {
+        add_silo(session, snapshot, list->silos[i]);
+    }
+    return session->error.status;
+}
+
+/* Makes the snapshot from the cluster's lists of policies and silos. It has no settings, and does not say who set the
+ * records. It lives in the session's memory. */
+static qvt_status snapshot_from_lists(struct session *session, char *cluster, snapshot_message **out)
+{
+    snapshot_message *snapshot =
+        (void *)request_new_message(&session->memory, &quark__version__v1__snapshot__descriptor);
+    snapshot->cluster = cluster;
+    snapshot->time = (void *)request_new_message(&session->memory, &google__protobuf__timestamp__descriptor);
+    snapshot->time->seconds = (int64_t)time(NULL);
+
+    QVT_TRY(add_silos(session, snapshot));
+    *out = snapshot;
+    return add_policies(session, snapshot);
+}
+
+/* ---- snapshot save ---- */
+
+typedef Quark__Version__V1__SnapshotFile file_message;
+
+/* Linearizable: what was acknowledged before is in the snapshot, whichever tracker acknowledged it. */
+static qvt_status add_cluster(struct session *session, file_message *file, char *cluster)
+{
+    Quark__Version__V1__GetSnapshotRequest *request = ask_new_request(session, &rpc_get_snapshot);
+    request->cluster = cluster;
+    request->linearizable = true;
+    const Quark__Version__V1__GetSnapshotResponse *answer = ask_tracker(session, &rpc_get_snapshot, &request->base);
+    snapshot_message *snapshot = answer != NULL ? answer->snapshot : NULL;
+    if (session->error.status == QVT_UNIMPLEMENTED) {
+        QVT_TRY(snapshot_from_lists(session, cluster, &snapshot));
+    }
+
+    if (snapshot != NULL && snapshot->position != NULL && snapshot->position->revision > 0) {
+        *(void **)request_append(&session->memory, (void **)&file->snapshots, &file->n_snapshots, sizeof(void *)) =
+            snapshot;
+    }
+    return session->error.status;
+}
+
+static qvt_status add_all_clusters(struct session *session, file_message *file)
+{
+    const struct rpc *rpc = &command_cluster_list.rpc;
+    Quark__Version__V1__ListClustersRequest *request = ask_new_request(session, rpc);
+    request->linearizable = true;
+    const Quark__Version__V1__ListClustersResponse *list = ask_tracker(session, rpc, &request->base);
+    for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
+        QVT_TRY(add_cluster(session, file, list->clusters[i]->cluster));
+    }
+    return session->error.status;
+}
+
+static enum exit_code show_saved_snapshot(const struct invocation *invocation, const file_message *file)
+{
+    char records[24], clusters[24];
+    size_t record_count = 0;
+    for (size_t i = 0; i < file->n_snapshots; i++) {
+        record_count += file->snapshots[i]->n_records;
+    }
+
+    (void)snprintf(records, sizeof records, "%zu", record_count);
+    (void)snprintf(clusters, sizeof clusters, "%zu", file->n_snapshots);
+    if (invocation->settings->json) {
+        const char *pairs[] = {"file", invocation->argument, "records", records, "clusters", clusters, NULL};
+        return json_output_texts(pairs);
+    }
+    printf("saved %s records of %s cluster%s\n", records, clusters, file->n_snapshots == 1 ? "" : "s");
+    return EXIT_DONE;
+}
+
+static enum exit_code save_snapshots(struct session *session, const struct invocation *invocation)
+{
+    file_message file = QUARK__VERSION__V1__SNAPSHOT_FILE__INIT;
+    char *cluster = invocation->settings->cluster;
+    session->has_checked_cluster = true; /* a missing cluster is an error here */
+
+    qvt_status status;
+    if (cluster[0] != '\0') {
+        status = add_cluster(session, &file, cluster);
+    } else {
+        status = add_all_clusters(session, &file);
+    }
+
+    if (status == QVT_UNIMPLEMENTED) {
+        return report(EXIT_REFUSED, "this tracker cannot list its clusters: name each one with --cluster");
+    }
+    if (status != QVT_OK) {
+        return ask_report(session);
+    }
+    if (file.n_snapshots == 0) {
+        return report(EXIT_NOT_FOUND, "nothing is saved: there is no cluster%s%s", cluster[0] != '\0' ? " " : "",
+                      cluster);
+    }
+
+    EXIT_TRY(snapshot_file_write(invocation->argument, &file));
+    if (strcmp(invocation->argument, "-") == 0) {
+        return EXIT_DONE;
+    }
+    return show_saved_snapshot(invocation, &file);
+}
+
+static enum exit_code run_save(const struct invocation *invocation)
+{
+    return session_run(invocation, save_snapshots);
+}
+
+const struct command command_snapshot_save = {
+    .words = "snapshot save",
+    .argument = "FILE",
+    .summary = "Save what operators set: policies, settings, cordons, drains",
+    .details =
+        "Saves every cluster that you may read, or the one of --cluster or $QVT_CLUSTER. The tracker goes on working.\n"
+        "Silos are not saved, because they register again by themselves.\n"
+        "The file is replaced as a whole, with mode 0600; - writes to stdout.\n",
+    .run = run_save,
+};
+
+/* ---- snapshot show ---- */
+
+/* "policy Order", "default policy", "silo orders-1" as a cell. */
+static void snapshot_show_name(struct text_table *table, Quark__Version__V1__RecordKind kind, const char *key)
+{
+    if ((int)kind == RECORD_KIND_POLICY && key[0] == '\0') {
+        table_add_text(table, "default policy");
+        return;
+    }
+
+    switch ((enum proto_record_kind)kind) {
+    case RECORD_KIND_SILO: table_add_format(table, "silo %s", key); break;
+    case RECORD_KIND_POLICY: table_add_format(table, "policy %s", key); break;
+    case RECORD_KIND_SETTING: table_add_format(table, "setting %s", key); break;
+    case RECORD_KIND_ACTOR_TYPE: table_add_format(table, "type %s", key); break;
+    case RECORD_KIND_SERVICE: table_add_format(table, "service %s", key); break;
+    default: table_add_format(table, "kind %d %s", (int)kind, key); break;
+    }
+}
+
+static void add_policy(struct text_table *table, const Quark__Version__V1__Policy *policy)
+{
+    char mode[12];
+    char selector[12];
+    bool all = (int)policy->selector == SELECTOR_UNSPECIFIED || (int)policy->selector == SELECTOR_ALL;
+    table_add_format(table, "%s%s%s%s%s%s", show_mode(policy, mode), show_no_older(policy),
+                     policy->range[0] != '\0' ? " " : "", policy->range, all ? "" : ", ",
+                     all ? "" : show_selector(policy, selector));
+}
+
+static void add_service(struct text_table *table, const Quark__Version__V1__Service *service)
+{
+    const Quark__Version__V1__Build *current = service->n_builds == 0 ? NULL : service->builds[0];
+    size_t rejected = 0;
+    for (size_t i = 0; i < service->n_builds; i++) {
+        if ((int)service->builds[i]->standing == STANDING_REJECTED) {
+            rejected++;
+        }
+    }
+
+    const char *name = "-";
+    if (current != NULL) {
+        name = current->build_id[0] != '\0' ? current->build_id : current->version;
+    }
+    table_add_format(table, "current %s, %zu rejected", name, rejected);
+}
+
+static void add_value(struct text_table *table, const Quark__Version__V1__Record *record)
+{
+    char room[12];
+    switch (record->value_case) {
+    case QUARK__VERSION__V1__RECORD__VALUE_SILO:
+        table_add_text(table, show_scheduling((int)record->silo->scheduling, room));
+        break;
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: add_policy(table, record->policy); break;
+    case QUARK__VERSION__V1__RECORD__VALUE_SETTING: table_add_format(table, "%" PRIu64, record->setting->number); break;
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE:
+        table_add_format(table, "current %s, floor %" PRIu32,
+                         record->actor_type->current_version[0] == '\0' ? "-" : record->actor_type->current_version,
+                         record->actor_type->state_floor);
+        break;
+    case QUARK__VERSION__V1__RECORD__VALUE_SERVICE: add_service(table, record->service); break;
+    default: table_add_text(table, ""); break;
+    }
+}
+
+static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot)
+{
+    static const char *const header[] = {"RECORD", "VALUE", "SET", "WHO", "WHY"};
+    struct text_table table = TABLE_INIT(5);
+    char time[SHOW_TIME_MAX];
+    table_add_header(&table, header);
+
+    for (size_t i = 0; i < snapshot->n_records; i++) {
+        const Quark__Version__V1__SnapshotRecord *item = snapshot->records[i];
+        if (item->record != NULL) {
+            snapshot_show_name(&table, item->record->kind, item->record->key);
+            add_value(&table, item->record);
+            table_add_text(&table, show_time(item->time, time));
+            table_add_text(&table, item->who);
+            table_add_text(&table, item->why);
+        }
+    }
+
+    output_format("cluster %s at revision %" PRIu64 ", saved %s\n", snapshot->cluster,
+                  snapshot->position != NULL ? snapshot->position->revision : 0, show_time(snapshot->time, time));
+    return table_show(&table);
+}
+
+static enum exit_code run_show(const struct invocation *invocation)
+{
+    file_message *file;
+    enum exit_code code = snapshot_file_read(invocation->argument, invocation->memory, &file);
+    if (code == EXIT_DONE && invocation->settings->json) {
+        return json_output(&quark_version_v1_snapshot_file_json_type, &file->base);
+    }
+
+    for (size_t i = 0; code == EXIT_DONE && i < file->n_snapshots; i++) {
+        if (i > 0) {
+            putchar('\n');
+        }
+        code = show_snapshot(file->snapshots[i]);
+    }
+    return code;
+}
+
+const struct command command_snapshot_show = {
+    .words = "snapshot show",
+    .argument = "FILE",
+    .summary = "Show what a file of `qvtctl snapshot save` holds",
+    .details = "Reads stdin if FILE is -. The tracker is not asked.\n",
+    .run = run_show,
+};
+
+/* ---- snapshot restore ---- */
+
+typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
+typedef Quark__Version__V1__RestoreSnapshotResponse restore_response;
+
+struct restore_options {
+    protobuf_c_boolean yes;
+    snapshot_message **snapshots; /* those of the file that are to be restored */
+    size_t count;
+};
+
+static const struct flag restore_flags[] = {
+    {"--force", NULL, "also replace what was set after the snapshot was saved", .field = "force"},
+    {"--dry-run", NULL, "only show what would change", .field = "dry_run"},
+    HARM_YES_FLAG(struct restore_options),
+    {"--who", "NAME", "who restores it; kept in the audit log", .field = "who"},
+    {"--why", "TEXT", "why; kept in the audit log (which snapshot it is)", .field = "why"},
+    {.name = NULL},
+};
+
+static const struct rpc RESTORE = {RPC(RESTORE_SNAPSHOT, restore_snapshot), NULL, NULL};
+
+static const restore_response *ask_restore(struct session *session, const struct invocation *invocation,
+                                           snapshot_message *snapshot, bool dry_run)
+{
+    restore_request request = *(const restore_request *)(const void *)invocation->request;
+    char time[SHOW_TIME_MAX], why[96];
+    (void)snprintf(why, sizeof why, "snapshot of %s", show_time(snapshot->time, time));
+
+    request.cluster = snapshot->cluster;
+    request.snapshot = snapshot;
+    request.dry_run = dry_run;
+    if (request.why[0] == '\0') {
+        request.why = why;
+    }
+    return ask_tracker(session, &RESTORE, &request.base);
+}
+
+/* ---- what changes ---- */
+
+static const char *describe(const Quark__Version__V1__RestoredRecord *record)
+{
+    switch ((enum proto_restore_outcome)record->outcome) {
+    case RESTORE_OUTCOME_CREATED: return "new";
+    case RESTORE_OUTCOME_REPLACED:
+        return record->merged ? "gets its lost builds back; its current build stays" : "replaced";
+    case RESTORE_OUTCOME_NEWER: return "newer than the snapshot";
+    case RESTORE_OUTCOME_NOT_REGISTERED: return "not registered: drain it again when it is";
+    default: return "unchanged";
+    }
+}
+
+static size_t count(const Quark__Version__V1__RestoreReport *report, Quark__Version__V1__RestoreOutcome outcome)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < report->n_records; i++) {
+        if (report->records[i]->outcome == outcome) {
+            found++;
+        }
+    }
+    return found;
+}
+
+static enum exit_code show_report(const restore_response *answer)
+{
+    const Quark__Version__V1__RestoreReport *report = answer->report;
+    struct text_table table = TABLE_INIT(2);
+    for (size_t i = 0; i < report->n_records; i++) {
+        const Quark__Version__V1__RestoredRecord *record = report->records[i];
+        if ((int)record->outcome != RESTORE_OUTCOME_UNCHANGED) {
+            snapshot_show_name(&table, record->kind, record->key);
+            table_add_text(&table, describe(record));
+        }
+    }
+
+    output_format("cluster %s: %zu of %zu records are as in the snapshot\n", report->cluster,
+                  count(report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_UNCHANGED), report->n_records);
+    return table_show(&table);
+}
+
+/* Makes a dry run for every cluster, before any of them changes. */
+static enum exit_code preview_clusters(struct session *session, const struct invocation *invocation, size_t *newer)
+{
+    const struct restore_options *chosen = invocation->options;
+    bool is_dry_run = ((const restore_request *)(const void *)invocation->request)->dry_run;
+    enum exit_code code = EXIT_DONE;
+    for (size_t i = 0; code == EXIT_DONE && i < chosen->count; i++) {
+        const restore_response *answer = ask_restore(session, invocation, chosen->snapshots[i], true);
+        if (answer == NULL) {
+            return ask_report(session);
+        }
+
+        *newer += count(answer->report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NEWER);
+        if (!session->settings->json) {
+            code = show_report(answer);
+        } else if (is_dry_run) {
+            code = ask_show(session, &RESTORE, answer);
+        }
+    }
+    return code;
+}
+
+/* ---- the change ---- */
+
+/* Checks all clusters, before any of them changes. */
+static void find_harms(struct harm_check *check, const struct invocation *invocation)
+{
+    const struct restore_options *chosen = invocation->options;
+    for (size_t i = 0; i < chosen->count; i++) {
+        restore_request request = *(const restore_request *)(const void *)invocation->request;
+        request.cluster = chosen->snapshots[i]->cluster;
+        request.snapshot = chosen->snapshots[i];
+        request.force = true; /* a dry run shows the newer records too */
+        harm_find(check, &request.base);
+    }
+}
+
+/* Adds to *restored for each cluster that is restored. */
+static enum exit_code restore_clusters(struct session *session, const struct invocation *invocation, size_t *restored)
+{
+    const struct restore_options *chosen = invocation->options;
+    for (size_t i = 0; i < chosen->count; i++) {
+        const restore_response *answer = ask_restore(session, invocation, chosen->snapshots[i], false);
+        if (answer == NULL) {
+            return report(ask_report(session),
+                          "%zu of %zu clusters are restored; %s and the remaining clusters are not restored", i,
+                          chosen->count, chosen->snapshots[i]->cluster);
+        }
+
+        (*restored)++;
+        if (session->settings->json) {
+            (void)ask_show(session, &RESTORE, answer);
+        } else {
+            output_format("restored cluster %s, now at revision %" PRIu64 "\n", answer->report->cluster,
+                          answer->position->revision);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code confirm_and_restore(struct session *session, const struct invocation *invocation)
+{
+    const restore_request *request = (const void *)invocation->request;
+    const struct restore_options *options = invocation->options;
+    struct harm_check check = {.session = session, .yes = options->yes, .is_dry_run = request->dry_run};
+    struct shell_line undo = shell_line_new(session);
+
+    find_harms(&check, invocation);
+    if (request->dry_run) {
+        harm_warn(&check, &undo);
+        return EXIT_DONE;
+    }
+    EXIT_TRY(harm_confirm(&check));
+
+    session->has_checked_cluster = true; /* the restore may create a cluster */
+    for (size_t i = 0; check.count > 0 && i < options->count; i++) {
+        undo_restore(&undo, session, options->snapshots[i]);
+    }
+
+    size_t restored = 0;
+    const enum exit_code code = restore_clusters(session, invocation, &restored);
+    if (restored > 0) {
+        harm_warn(&check, &undo);
+    }
+    return code;
+}
+
+static enum exit_code preview_and_restore(struct session *session, const struct invocation *invocation)
+{
+    const restore_request *request = (const void *)invocation->request;
+    size_t newer = 0;
+    EXIT_TRY(preview_clusters(session, invocation, &newer));
+
+    if (newer > 0 && !request->dry_run) {
+        return report(EXIT_REFUSED,
+                      "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them, "
+                      "which also undoes later rollbacks of the listed services and types",
+                      newer);
+    }
+    return confirm_and_restore(session, invocation);
+}
+
+/* Chooses the snapshot that --cluster names, or else all snapshots of the file. */
+static enum exit_code choose_snapshots(const struct invocation *invocation, const file_message *file)
+{
+    struct restore_options *chosen = invocation->options;
+    const char *cluster = invocation->settings->cluster;
+    chosen->snapshots = file->snapshots;
+    chosen->count = file->n_snapshots;
+
+    for (size_t i = 0; cluster[0] != '\0' && i < file->n_snapshots; i++) {
+        if (strcmp(file->snapshots[i]->cluster, cluster) == 0) {
+            chosen->snapshots = &file->snapshots[i];
+            chosen->count = 1;
+            return EXIT_DONE;
+        }
+    }
+
+    if (cluster[0] != '\0') {
+        return report(EXIT_NOT_FOUND, "%s has no cluster %s", invocation->argument, cluster);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code run_restore(const struct invocation *invocation)
+{
+    file_message *file;
+    EXIT_TRY(snapshot_file_read(invocation->argument, invocation->memory, &file));
+    EXIT_TRY(choose_snapshots(invocation, file));
+    return session_run(invocation, preview_and_restore);
+}
+
+const struct command command_snapshot_restore = {
+    .words = "snapshot restore",
+    .argument = "FILE",
+    .summary = "Set again what a file of `qvtctl snapshot save` holds",
+    .details =
+        "Restores every cluster of the file, or the one of --cluster, whatever store the tracker uses now. Shows first "
+        "what\n"
+        "changes. If something was set after the snapshot was saved, nothing changes without --force. Each cluster "
+        "changes in\n"
+        "one step. What the snapshot does not have stays as it is. Needs the role admin. Reads stdin if FILE is -.\n"
+        "If the tracker has lost its data, the releases and rollbacks that running silos remember stay.\n",
+    .refuses_empty_names = true,
+    .flags = restore_flags,
+    .options_size = sizeof(struct restore_options),
+    .rpc = {.request = &quark__version__v1__restore_snapshot_request__descriptor},
+    .writes = true,
+    .run = run_restore,
+};

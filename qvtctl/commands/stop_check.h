@@ -1,0 +1,18 @@
+/* Asks the stop check, and shows what it says. */
+#ifndef QVT_CLIENT_QVTCTL_COMMANDS_STOP_CHECK_H
+#define QVT_CLIENT_QVTCTL_COMMANDS_STOP_CHECK_H
+
+#include "qvtctl/cli/output/table.h"
+#include "qvtctl/commands/selection.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+
+typedef Quark__Version__V1__CheckStopResponse stop_answer;
+
+/* Asks whether the silos may stop together, as ask_tracker does. assumptions: a request that has them, or NULL. */
+const stop_answer *stop_ask(struct session *session, const struct selection *selection,
+                            Quark__Version__V1__CheckStopRequest *assumptions);
+
+/* Prints the result, and who would miss the silos. */
+void stop_show(const stop_answer *answer);
+
+#endif

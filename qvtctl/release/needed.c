@@ -1,0 +1,123 @@
+#include "qvtctl/release/needed.h"
+
+#include <string.h>
+
+#include "base/utf8.h"
+#include "qvtctl/cli/ask.h"
+#include "qvtctl/cli/output/report.h"
+#include "qvtctl/cli/own_advice.h"
+#include "qvtctl/rollout/show.h"
+#include "quark/version/v1/policy.fields.h"
+
+/* This outlasts the tracker's wait for quiet callers, and the usual drain of a caller. */
+enum { BRIEF_NEED_TIMEOUT_MS = 90000 };
+
+typedef Quark__Version__V1__NeedingCaller caller_message;
+
+/* Returns false if the last poll shows no silo of the current build with this type. */
+static bool read_current_version(const struct release *release, const char *actor_type, struct semver *out)
+{
+    const build_message *current = service_current(release->observed.service);
+    if (current == NULL) {
+        return false;
+    }
+
+    const struct build_state build = release_find_silos(release, current);
+    for (size_t i = 0; build.silo_count > 0 && i < build.silos[0]->n_actor_type_versions; i++) {
+        const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *type = build.silos[0]->actor_type_versions[i];
+        if (strcmp(type->key, actor_type) == 0) {
+            return type->value != NULL && semver_read(out, qvt_slice_text(type->value->version));
+        }
+    }
+    return false;
+}
+
+static bool has_strict_policy(struct session *session, char *actor_type)
+{
+    Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
+    request->actor_type = actor_type;
+    request->linearizable = true;
+
+    const Quark__Version__V1__GetPolicyResponse *answer = ask_tracker(session, &rpc_get_policy, &request->base);
+    return answer != NULL && answer->policy != NULL && (int)answer->policy->mode == COMPATIBILITY_MODE_STRICT;
+}
+
+/* BACKWARD adds the later versions of the same major version to STRICT. A change from any other mode may cut a caller
+ * off. */
+static bool would_backward_help(const struct release *release, const caller_message *caller)
+{
+    struct semver asked, offered;
+    if (caller->range[0] != '\0' || !semver_read(&asked, qvt_slice_text(caller->version)) ||
+        !read_current_version(release, caller->actor_type, &offered)) {
+        return false;
+    }
+
+    const bool is_later = offered.part[0] == asked.part[0] && semver_compare(&offered, &asked) > 0;
+    return is_later && has_strict_policy(release->session, caller->actor_type);
+}
+
+static void advise_mode(char out[FAILURE_TEXT_MAX], const struct release *release, const need_message *need)
+{
+    out[0] = '\0';
+    if (need->n_callers == 0 || !would_backward_help(release, need->callers[0])) {
+        return;
+    }
+
+    const char *update = OWN_ADVICE("policy update", .arguments = {qvt_slice_text(need->callers[0]->actor_type)},
+                                    .flag = "--mode", .value = qvt_slice_text("backward"));
+    (void)utf8_format(out, FAILURE_TEXT_MAX, ", or let %s give them a later version, if that is compatible", update);
+}
+
+static void warn_of_need(const struct release *release, const char *build, const need_message *need)
+{
+    char mode[FAILURE_TEXT_MAX];
+    advise_mode(mode, release, need);
+
+    const char *now = release->platform->stop != NULL ? "--force stops it now" : "A drain of its silos frees it now";
+    report_notice("warning: build %s keeps running with %u %s, because %s. Move such callers to another version%s. "
+                  "Then run `%s` again. A standby is a caller until it stops. "
+                  "A caller that is not a silo counts for 10 minutes after its last find. %s, and the calls of these "
+                  "callers then "
+                  "fail",
+                  build, (unsigned)need->silos, need->silos == 1 ? "silo" : "silos", need->why, mode, release->command,
+                  now);
+}
+
+void needed_announce(struct release *release)
+{
+    const service_message *service = release->observed.service;
+    for (size_t i = 0; !release->has_printed_need && i < service->n_builds; i++) {
+        const need_message *need =
+            build_find_need(service->builds[i], release->observed.needs, release->observed.need_count);
+        if (need != NULL && !need->brief) {
+            release_print(release, "build %s will stay after the rollout, because %s", build_name(service->builds[i]),
+                          need->why);
+            release->has_printed_need = true;
+        }
+    }
+}
+
+enum outcome needed_check_current(struct release *release, const char *build, const need_message *need)
+{
+    if (need == NULL || !need->current_is_stranded) {
+        return OUTCOME_OK;
+    }
+
+    failure_advise(release->failure, "release that version, and run `%s` again", release->command);
+    return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", build, need->why);
+}
+
+bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
+                       struct needed_wait *wait)
+{
+    if (need->brief && wait->since_ms == 0) {
+        wait->since_ms = session_now_ms();
+        release_print(release, "build %s cannot stop yet, because %s", build, need->why);
+    }
+    if (need->brief && session_now_ms() - wait->since_ms < BRIEF_NEED_TIMEOUT_MS) {
+        return false;
+    }
+
+    warn_of_need(release, build, need);
+    return true;
+}

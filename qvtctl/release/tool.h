@@ -1,0 +1,56 @@
+/* Runs one of the user's programs, such as docker or kubectl, and waits for its end. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
+
+#include "qvtctl/cli/command.h"
+#include "qvtctl/cli/document.h"
+#include "qvtctl/release/failure.h"
+
+#define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define LOG_LINES "20"
+
+struct tool {
+    struct arena *memory;
+    struct failure *failure;  /* gets the reason if a run fails */
+    const char *name;         /* errors show this name, and never the words */
+    int64_t timeout_ms;       /* the limit for each run */
+    const char *timeout_name; /* what errors call that limit */
+    bool is_detached;         /* the tool has no terminal, so Ctrl-C does not reach it */
+    char **words;             /* the command line of each run begins with these words */
+    size_t count;
+};
+
+void tool_add(struct tool *tool, const char *const *words);
+
+/* Returns a copy of the tool with further words. */
+struct tool tool_extend(const struct tool *tool, const char *const *words);
+
+/* Adds nothing if the value is NULL. */
+void tool_add_flag(struct tool *tool, const char *flag, const char *value);
+
+/* Returns the command line of the tool with further words, for a user to paste. It lives in the tool's memory. */
+const char *tool_command(const struct tool *tool, const char *const *words);
+
+/* Runs the tool with further words. All its output goes to stderr. Returns OUTCOME_OK, or adds to the failure. */
+enum outcome tool_run(const struct tool *tool, const char *const *words);
+
+/* Like tool_run, but reads stdout as YAML or JSON. *out is NULL if the tool has printed nothing. */
+enum outcome tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
+
+/* Like tool_run, but shows the output only if the tool fails. */
+enum outcome tool_run_quietly(const struct tool *tool, const char *const *words);
+
+/* Returns the first line of the tool's stdout, and prints nothing. NULL: the tool has failed, or the line is empty. */
+char *tool_read_line(const struct tool *tool, const char *const *words);
+
+/* Returns all of the tool's stdout with a NUL behind it, and prints nothing. The slice is empty if the tool has failed,
+ * or has printed more than 8 MiB. */
+qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words);
+
+/* Runs the tool, and prints nothing. */
+bool tool_succeeds(const struct tool *tool, const char *const *words);
+
+/* Runs the tool, and prints the last LOG_LINES of its output on stderr, as the log of `owner`. */
+void tool_show_log(const struct tool *tool, const char *const *words, const char *owner);
+
+#endif

@@ -1,0 +1,86 @@
+/* Decides when a slot may leave the silo, and moves its state with --give and --take. */
+#ifndef QVT_CLIENT_QVTCTL_WRAPPER_HANDOVER_H
+#define QVT_CLIENT_QVTCTL_WRAPPER_HANDOVER_H
+
+#include "qvt/homes.h"
+#include "base/buf.h"
+#include "qvtctl/wrapper/periodic_command.h"
+#include "qvtctl/wrapper/tracker_poller.h"
+
+enum { HANDOVER_RUNNERS = 8 }; /* at most this many commands run at a time */
+
+/* One slot's state on its way to or from the program, in the slot's last move. */
+struct transfer {
+    uint64_t term; /* names the move */
+    enum { STAGE_NONE, STAGE_WAITING, STAGE_QUEUED, STAGE_RUNNING, STAGE_DONE } stage;
+    bool is_leaving;
+    bool has_state;    /* `bytes` has the output of --give, which may be empty */
+    bool was_here;     /* the program may have a state of this slot */
+    qvt_status result; /* how the transfer has ended, once it is DONE */
+    int64_t since_ms;
+    int64_t kept_until_ms; /* until then, a proxy without a tracker may write to the slot */
+    struct buf bytes;
+};
+
+struct handover {
+    const qvt_silo_options *silo;
+    char *give, *take; /* NULL: no state moves */
+    void (*wake)(void *data);
+    void *data;
+    pthread_mutex_t lock;       /* guards the transfers */
+    struct transfer *transfers; /* HOME_SLOTS for each of the silo's types */
+    struct runner {
+        struct periodic_command command;
+        enum periodic_result result;
+        struct transfer *transfer; /* NULL: the runner is free */
+        uint64_t term;
+        int file; /* a file in memory: the input of --take, or the output of --give */
+        char slot[8];
+    } runners[HANDOVER_RUNNERS];
+    _Atomic int64_t kept_until_ms;    /* the latest kept_until_ms of all transfers */
+    _Atomic int64_t leaving_until_ms; /* until then, the slots of a drain leave, so the silo promises to keep none */
+    atomic_bool is_late;              /* the wrapper sets it when a stop is short of time */
+    int64_t fault_logged_ms;          /* when the wrapper last logged a fault of a transfer */
+    bool has_waiting;                 /* a transfer is WAITING */
+    bool is_busy;                     /* handover_advance must be called again soon */
+};
+
+/* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has
+ * work. */
+void handover_init(struct handover *handover, struct arena *memory, const qvt_silo_options *silo, char *give,
+                   char *take, uint32_t timeout_ms);
+
+/* Kills the commands that run. The silo must have ended. */
+void handover_deinit(struct handover *handover);
+
+/* libqvt calls the next five functions on its thread, through qvt_homes_options. */
+
+/* These two begin the transfer of a slot that leaves or comes, and return UNAVAILABLE until it is done. */
+qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state);
+qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
+
+/* Forgets the transfer of a slot that has left, or that stays after all. */
+void handover_on_move(struct handover *handover, const qvt_move *move);
+
+/* Records which slots the program has had. */
+void handover_on_held(struct handover *handover, const qvt_held_slots *held);
+
+/* Implements keep_slots of qvt_homes_options. */
+bool handover_keep_slots(struct handover *handover, const char *actor_type, const uint8_t *busy, uint8_t *kept);
+
+/* What --on-drain means for the slots of a silo that drains. */
+enum handover_save { SAVE_NEEDLESS, SAVE_DUE, SAVE_RUNNING, SAVE_FAILED };
+
+struct handover_facts {
+    const struct tracker_poller *poller;
+    enum handover_save save;
+    bool is_draining;     /* the wrapper knows that its silo drains */
+    bool is_program_down; /* the program has no state to give, and takes none */
+    qvt_client *client;   /* counts the commands that fail */
+    int64_t now_ms;
+};
+
+/* Advances the transfers that wait, and starts and ends commands. Call it on the wrapper's thread. */
+void handover_advance(struct handover *handover, const struct handover_facts *facts);
+
+#endif

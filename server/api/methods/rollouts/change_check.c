@@ -1,0 +1,155 @@
+/* CheckChange. The tracker first asks the other trackers for their callers. It then proposes the write into a batch that
+ * it never stores, and lets server/control/rollouts/harms.c compare that batch with the mirror.
+ *
+ * If the other trackers cannot be asked, the check uses the callers that this tracker knows. */
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/control/rollouts/harms.h"
+#include "server/api/find/demand.h"
+#include "server/api/handlers.h"
+#include "server/api/methods/drains/stop_check.h"
+#include "server/api/read.h"
+
+typedef Quark__Version__V1__CheckChangeRequest check_request;
+
+#define CHANGE(name) QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_##name
+
+enum { SCHEDULED_SILOS_MAX = 1000 };
+
+/* ---- proposing the write ---- */
+
+struct trial {
+    const struct api *api;
+    struct batch *batch;
+    qvt_error *error;
+};
+
+static qvt_status propose(const struct trial *trial, struct command command)
+{
+    const struct api_options *options = &trial->api->options;
+    struct proposal proposal;
+    QVT_TRY(batch_propose(trial->batch, &command, store_wall_us(options->store), options->entropy, &proposal,
+                          trial->error));
+    proposal_deinit(&proposal);
+    return QVT_OK;
+}
+
+static qvt_status propose_scheduling(const struct trial *trial, const Quark__Version__V1__AssumedScheduling *assumed)
+{
+    QVT_TRY(validate_count(assumed->n_silo_ids, SCHEDULED_SILOS_MAX, "silos", "set_scheduling.silo_ids", trial->error));
+
+    char path[] = "scheduling";
+    Google__Protobuf__FieldMask mask = GOOGLE__PROTOBUF__FIELD_MASK__INIT;
+    mask.paths = (char *[]){path};
+    mask.n_paths = 1;
+
+    Quark__Version__V1__SiloInfo silo;
+    quark__version__v1__silo_info__init(&silo);
+    silo.scheduling = assumed->scheduling;
+
+    Quark__Version__V1__UpdateSiloRequest update;
+    quark__version__v1__update_silo_request__init(&update);
+    update.silo = &silo;
+    update.update_mask = &mask;
+
+    /* Each silo has a write of its own, so an unknown or dead one does not keep the others from doing harm. */
+    for (size_t i = 0; i < assumed->n_silo_ids; i++) {
+        update.silo_id = assumed->silo_ids[i];
+        if (silo_lives(batch_silo(trial->batch, qvt_slice_text(update.silo_id)))) {
+            QVT_TRY(propose(trial, (struct command){.kind = COMMAND_UPDATE_SILO, .update_silo = &update}));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status propose_apply(const struct trial *trial, Quark__Version__V1__ApplyPoliciesRequest request)
+{
+    request.dry_run = false;
+    return propose(trial, (struct command){.kind = COMMAND_APPLY_POLICIES, .apply_policies = &request});
+}
+
+static qvt_status propose_restore(const struct trial *trial, Quark__Version__V1__RestoreSnapshotRequest request)
+{
+    request.dry_run = false;
+    return propose(trial, (struct command){.kind = COMMAND_RESTORE_SNAPSHOT, .restore_snapshot = &request});
+}
+
+static qvt_status propose_change(const struct trial *trial, const check_request *request)
+{
+    switch (request->change_case) {
+    case CHANGE(SET_POLICY):
+        return propose(trial, (struct command){.kind = COMMAND_SET_POLICY, .set_policy = request->set_policy});
+    case CHANGE(DELETE_POLICY):
+        return propose(trial, (struct command){.kind = COMMAND_DELETE_POLICY, .delete_policy = request->delete_policy});
+    case CHANGE(SET_STATE_FLOOR):
+        return propose(trial,
+                       (struct command){.kind = COMMAND_SET_STATE_FLOOR, .set_state_floor = request->set_state_floor});
+    case CHANGE(APPLY_POLICIES): return propose_apply(trial, *request->apply_policies);
+    case CHANGE(RESTORE_SNAPSHOT): return propose_restore(trial, *request->restore_snapshot);
+    case CHANGE(SET_SCHEDULING): return propose_scheduling(trial, request->set_scheduling);
+    default: return qvt_error_field(trial->error, "change", "missing: name the change to check, such as set_policy");
+    }
+}
+
+/* ---- the answer ---- */
+
+static qvt_status explain_failure(qvt_status status, qvt_error *error)
+{
+    if (status == QVT_OK) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, status, NULL, "the change cannot be checked: %s", qvt_status_text(status));
+}
+
+/* A cluster that nobody has created has no callers. */
+static qvt_status find_harms(struct harms *harms, const struct read *read, const check_request *request,
+                             qvt_error *error)
+{
+    if (request->change_case == CHANGE(RELEASE_SERVICE)) {
+        const qvt_slice name = qvt_slice_text(request->release_service);
+        QVT_TRY(validate_service(name, "release_service", error));
+        return explain_failure(harms_of_release(harms, read->mirror, name), error);
+    }
+
+    const struct mirror *mirror = read->mirror;
+    if (read->cluster != NULL) {
+        mirror = replica_mirror(read->cluster->replica);
+    }
+    struct trial trial = {.api = read->api, .error = error};
+    QVT_TRY(explain_failure(batch_new(&trial.batch, mirror), error));
+
+    qvt_status status = propose_change(&trial, request);
+    if (status == QVT_OK && read->cluster != NULL) {
+        status = explain_failure(harms_of_changes(harms, finds_needs(read->cluster), trial.batch), error);
+    }
+    batch_free(trial.batch);
+    return status;
+}
+
+static qvt_status check_change(struct read *read, const void *request, qvt_error *error)
+{
+    struct harms harms = {.count = 0};
+    QVT_TRY(find_harms(&harms, read, request, error));
+
+    struct encoder *encoder = &read->encoder;
+    for (const struct harm *harm = harms.list; harm < harms.list + harms.count; harm++) {
+        const size_t offset = encode_begin(encoder);
+        encode_uint(encoder, HARM_FIELD_KIND, harm->kind);
+        encode_text(encoder, HARM_FIELD_TEXT, harm->text);
+        encode_bytes(encoder, HARM_FIELD_SUBJECT, harm->subject);
+        encode_end(encoder, CHECK_CHANGE_RESPONSE_FIELD_HARMS, offset);
+    }
+    return QVT_OK;
+}
+
+static void serve_check(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)
+{
+    const check_request *request = message;
+    (void)knows_all_callers;
+    read_serve(api, unary, &READ_PLAN(request, check_change));
+}
+
+API_HANDLER(handle_check_change, CheckChange)
+{
+    stop_ask_others(self, unary, request->cluster, request, serve_check);
+}
