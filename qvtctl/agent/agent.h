@@ -1,6 +1,6 @@
 /* Keeps a silo for each container of some Compose services. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_AGENT_H
-#define QVT_CLIENT_QVTCTL_AGENT_AGENT_H
+#ifndef QVT_QVTCTL_AGENT_AGENT_H
+#define QVT_QVTCTL_AGENT_AGENT_H
 
 #include "qvtctl/wrapper/silo_drain.h"
 

@@ -1,6 +1,6 @@
 /* Names the build of a Compose container. The agent and `qvtctl release compose` must find the same name. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_COMPOSE_BUILD_H
-#define QVT_CLIENT_QVTCTL_AGENT_COMPOSE_BUILD_H
+#ifndef QVT_QVTCTL_AGENT_COMPOSE_BUILD_H
+#define QVT_QVTCTL_AGENT_COMPOSE_BUILD_H
 
 enum { COMPOSE_BUILD_SIZE = 13 };
 

@@ -1,6 +1,6 @@
 /* The silo of one container. The wrapper's modules register, offer and drain it. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_CONTAINER_SILO_H
-#define QVT_CLIENT_QVTCTL_AGENT_CONTAINER_SILO_H
+#ifndef QVT_QVTCTL_AGENT_CONTAINER_SILO_H
+#define QVT_QVTCTL_AGENT_CONTAINER_SILO_H
 
 #include "qvtctl/agent/agent.h"
 #include "qvtctl/agent/containers.h"

@@ -4,8 +4,8 @@
  * a crash. So events decide whether a container runs. Lists overrule them only if they disagree for some seconds.
  *
  * A "life" of a container lasts from one of its starts to its next end. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_CONTAINERS_H
-#define QVT_CLIENT_QVTCTL_AGENT_CONTAINERS_H
+#ifndef QVT_QVTCTL_AGENT_CONTAINERS_H
+#define QVT_QVTCTL_AGENT_CONTAINERS_H
 
 #include <stdbool.h>
 #include <stddef.h>

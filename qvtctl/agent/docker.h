@@ -1,6 +1,6 @@
 /* One GET request to Docker's socket. This is the agent's only way to Docker, and it never blocks. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_DOCKER_H
-#define QVT_CLIENT_QVTCTL_AGENT_DOCKER_H
+#ifndef QVT_QVTCTL_AGENT_DOCKER_H
+#define QVT_QVTCTL_AGENT_DOCKER_H
 
 #include "base/buf.h"
 #include "qvtctl/cli/command.h"

@@ -1,6 +1,6 @@
 /* Reads Docker's lists and events into the agent's containers. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_FEED_H
-#define QVT_CLIENT_QVTCTL_AGENT_FEED_H
+#ifndef QVT_QVTCTL_AGENT_FEED_H
+#define QVT_QVTCTL_AGENT_FEED_H
 
 #include "qvtctl/agent/agent.h"
 #include "qvtctl/agent/containers.h"

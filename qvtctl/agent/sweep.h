@@ -1,7 +1,7 @@
 /* Compares the tracker's silos with the containers, and unregisters the agent's silos whose containers have vanished.
  * Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_AGENT_SWEEP_H
-#define QVT_CLIENT_QVTCTL_AGENT_SWEEP_H
+#ifndef QVT_QVTCTL_AGENT_SWEEP_H
+#define QVT_QVTCTL_AGENT_SWEEP_H
 
 #include "qvtctl/agent/feed.h"
 #include "rules/validate.h"

@@ -1,6 +1,6 @@
 /* The shape of most commands: one RPC, one answer, shown as JSON or for people. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_ASK_H
-#define QVT_CLIENT_QVTCTL_CLI_ASK_H
+#ifndef QVT_QVTCTL_CLI_ASK_H
+#define QVT_QVTCTL_CLI_ASK_H
 
 #include "qvtctl/cli/rpcs.h"
 #include "qvtctl/cli/session.h"

@@ -1,6 +1,6 @@
 /* Calls the tracker for a command whose own thread must not wait. One call runs at a time, on a thread of its own. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_ASYNC_CALL_H
-#define QVT_CLIENT_QVTCTL_CLI_ASYNC_CALL_H
+#ifndef QVT_QVTCTL_CLI_ASYNC_CALL_H
+#define QVT_QVTCTL_CLI_ASYNC_CALL_H
 
 #include <pthread.h>
 #include <stdatomic.h>

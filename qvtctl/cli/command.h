@@ -1,6 +1,6 @@
 /* A command of qvtctl, and what all commands share. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_COMMAND_H
-#define QVT_CLIENT_QVTCTL_CLI_COMMAND_H
+#ifndef QVT_QVTCTL_CLI_COMMAND_H
+#define QVT_QVTCTL_CLI_COMMAND_H
 
 #include <protobuf-c/protobuf-c.h>
 

@@ -1,6 +1,6 @@
 /* Reads a file of YAML or JSON into a tree whose values know their lines. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_DOCUMENT_H
-#define QVT_CLIENT_QVTCTL_CLI_DOCUMENT_H
+#ifndef QVT_QVTCTL_CLI_DOCUMENT_H
+#define QVT_QVTCTL_CLI_DOCUMENT_H
 
 #include <stdbool.h>
 #include <stdio.h>

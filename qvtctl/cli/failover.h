@@ -1,6 +1,6 @@
 /* Sends one request to the trackers of a session, until one of them gives a current answer. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_FAILOVER_H
-#define QVT_CLIENT_QVTCTL_CLI_FAILOVER_H
+#ifndef QVT_QVTCTL_CLI_FAILOVER_H
+#define QVT_QVTCTL_CLI_FAILOVER_H
 
 #include "qvtctl/cli/session.h"
 

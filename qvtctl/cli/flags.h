@@ -1,6 +1,6 @@
 /* Tables of command line flags. The parser, the help and the completions use them. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_FLAGS_H
-#define QVT_CLIENT_QVTCTL_CLI_FLAGS_H
+#ifndef QVT_QVTCTL_CLI_FLAGS_H
+#define QVT_QVTCTL_CLI_FLAGS_H
 
 #include <stdbool.h>
 #include <stddef.h>

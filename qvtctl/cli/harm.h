@@ -1,8 +1,8 @@
 /* What a command does about a change that would harm callers. The tracker decides what is harmful.
  *
  * A command calls harm_find and harm_confirm before its write, and harm_warn after it. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_HARM_H
-#define QVT_CLIENT_QVTCTL_CLI_HARM_H
+#ifndef QVT_QVTCTL_CLI_HARM_H
+#define QVT_QVTCTL_CLI_HARM_H
 
 #include "qvtctl/cli/shell_line.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"

@@ -1,6 +1,6 @@
 /* An address as users type it in a flag or a URL. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_HOST_PORT_H
-#define QVT_CLIENT_QVTCTL_CLI_HOST_PORT_H
+#ifndef QVT_QVTCTL_CLI_HOST_PORT_H
+#define QVT_QVTCTL_CLI_HOST_PORT_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* Support for the commands that use libqvt instead of a session. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_LIBRARY_H
-#define QVT_CLIENT_QVTCTL_CLI_LIBRARY_H
+#ifndef QVT_QVTCTL_CLI_LIBRARY_H
+#define QVT_QVTCTL_CLI_LIBRARY_H
 
 #include "qvt/client.h"
 #include "qvtctl/cli/command.h"

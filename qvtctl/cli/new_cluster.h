@@ -2,8 +2,8 @@
  *
  * The evidence is the tracker's list of clusters, which has only those that the token may read. Each function waits for
  * it for at most a second. Without the list, there is no warning. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_NEW_CLUSTER_H
-#define QVT_CLIENT_QVTCTL_CLI_NEW_CLUSTER_H
+#ifndef QVT_QVTCTL_CLI_NEW_CLUSTER_H
+#define QVT_QVTCTL_CLI_NEW_CLUSTER_H
 
 #include "qvtctl/cli/session.h"
 

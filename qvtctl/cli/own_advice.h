@@ -1,6 +1,6 @@
 /* The commands that qvtctl itself advises. They reach the same tracker and cluster as the command that prints them. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OWN_ADVICE_H
-#define QVT_CLIENT_QVTCTL_CLI_OWN_ADVICE_H
+#ifndef QVT_QVTCTL_CLI_OWN_ADVICE_H
+#define QVT_QVTCTL_CLI_OWN_ADVICE_H
 
 #include "base/advice.h"
 #include "qvtctl/cli/command.h"

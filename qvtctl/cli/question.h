@@ -1,6 +1,6 @@
 /* Questions that a person answers with yes or no. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_QUESTION_H
-#define QVT_CLIENT_QVTCTL_CLI_QUESTION_H
+#ifndef QVT_QVTCTL_CLI_QUESTION_H
+#define QVT_QVTCTL_CLI_QUESTION_H
 
 #include "qvtctl/cli/command.h"
 

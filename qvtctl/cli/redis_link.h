@@ -1,6 +1,6 @@
 /* One connection to Redis that blocks, over TCP or TLS. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_REDIS_LINK_H
-#define QVT_CLIENT_QVTCTL_CLI_REDIS_LINK_H
+#ifndef QVT_QVTCTL_CLI_REDIS_LINK_H
+#define QVT_QVTCTL_CLI_REDIS_LINK_H
 
 #include <hiredis/hiredis.h>
 

@@ -1,6 +1,6 @@
 /* Reads the answer of a Redis Cluster to CLUSTER SLOTS. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_REDIS_SLOTS_H
-#define QVT_CLIENT_QVTCTL_CLI_REDIS_SLOTS_H
+#ifndef QVT_QVTCTL_CLI_REDIS_SLOTS_H
+#define QVT_QVTCTL_CLI_REDIS_SLOTS_H
 
 #include "qvtctl/cli/redis_link.h"
 

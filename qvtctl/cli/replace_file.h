@@ -1,6 +1,6 @@
 /* Replaces a file in one step, so that no reader sees half of it. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_REPLACE_FILE_H
-#define QVT_CLIENT_QVTCTL_CLI_REPLACE_FILE_H
+#ifndef QVT_QVTCTL_CLI_REPLACE_FILE_H
+#define QVT_QVTCTL_CLI_REPLACE_FILE_H
 
 #include <stdbool.h>
 #include <sys/types.h>

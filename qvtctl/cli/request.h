@@ -1,6 +1,6 @@
 /* Fields of a request by name, as the contract calls them. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_REQUEST_H
-#define QVT_CLIENT_QVTCTL_CLI_REQUEST_H
+#ifndef QVT_QVTCTL_CLI_REQUEST_H
+#define QVT_QVTCTL_CLI_REQUEST_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* The calls of the tracker that qvtctl makes for its own use. Their answers are read, and not shown. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_RPCS_H
-#define QVT_CLIENT_QVTCTL_CLI_RPCS_H
+#ifndef QVT_QVTCTL_CLI_RPCS_H
+#define QVT_QVTCTL_CLI_RPCS_H
 
 #include "qvtctl/cli/command.h"
 

@@ -1,6 +1,6 @@
 /* The connections to the trackers, and calls on them that block. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_SESSION_H
-#define QVT_CLIENT_QVTCTL_CLI_SESSION_H
+#ifndef QVT_QVTCTL_CLI_SESSION_H
+#define QVT_QVTCTL_CLI_SESSION_H
 
 #include "qvt/error.h"
 #include "qvt/rpc/client.h"

@@ -1,6 +1,6 @@
 /* A line of any length for a POSIX shell, for advice that needs many flags or several commands. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_SHELL_LINE_H
-#define QVT_CLIENT_QVTCTL_CLI_SHELL_LINE_H
+#ifndef QVT_QVTCTL_CLI_SHELL_LINE_H
+#define QVT_QVTCTL_CLI_SHELL_LINE_H
 
 #include "base/advice.h"
 #include "qvtctl/cli/session.h"

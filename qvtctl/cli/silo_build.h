@@ -1,6 +1,6 @@
 /* Finds the build of a silo that a tracker has listed. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_SILO_BUILD_H
-#define QVT_CLIENT_QVTCTL_CLI_SILO_BUILD_H
+#ifndef QVT_QVTCTL_CLI_SILO_BUILD_H
+#define QVT_QVTCTL_CLI_SILO_BUILD_H
 
 #include "protobuf-c/quark/version/v1/silo.pb-c.h"
 

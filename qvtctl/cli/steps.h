@@ -1,6 +1,6 @@
 /* The steps of a rollout, as people type them. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_STEPS_H
-#define QVT_CLIENT_QVTCTL_CLI_STEPS_H
+#ifndef QVT_QVTCTL_CLI_STEPS_H
+#define QVT_QVTCTL_CLI_STEPS_H
 
 #include <stddef.h>
 

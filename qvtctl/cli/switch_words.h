@@ -1,6 +1,6 @@
 /* Warns of `--switch true`. That word is an argument, because a switch takes its value only after '='. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_SWITCH_WORDS_H
-#define QVT_CLIENT_QVTCTL_CLI_SWITCH_WORDS_H
+#ifndef QVT_QVTCTL_CLI_SWITCH_WORDS_H
+#define QVT_QVTCTL_CLI_SWITCH_WORDS_H
 
 #include "qvtctl/cli/flags.h"
 

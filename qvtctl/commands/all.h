@@ -1,6 +1,6 @@
 /* The list of all commands of qvtctl. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_ALL_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_ALL_H
+#ifndef QVT_QVTCTL_COMMANDS_ALL_H
+#define QVT_QVTCTL_COMMANDS_ALL_H
 
 #include "qvtctl/cli/command.h"
 

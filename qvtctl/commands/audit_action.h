@@ -1,6 +1,6 @@
 /* Names what an audit entry has done. One event, such as SILO_UPDATED, stands for several actions. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_AUDIT_ACTION_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_AUDIT_ACTION_H
+#ifndef QVT_QVTCTL_COMMANDS_AUDIT_ACTION_H
+#define QVT_QVTCTL_COMMANDS_AUDIT_ACTION_H
 
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 

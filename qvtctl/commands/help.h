@@ -1,6 +1,6 @@
 /* The help texts of qvtctl, and suggestions for commands that it does not know. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_HELP_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_HELP_H
+#ifndef QVT_QVTCTL_COMMANDS_HELP_H
+#define QVT_QVTCTL_COMMANDS_HELP_H
 
 #include "qvtctl/cli/command.h"
 

@@ -1,6 +1,6 @@
 /* The part of `qvtctl homes` that shows the load. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_HOME_LOADS_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_HOME_LOADS_H
+#ifndef QVT_QVTCTL_COMMANDS_HOME_LOADS_H
+#define QVT_QVTCTL_COMMANDS_HOME_LOADS_H
 
 #include "quark/version/v1/version_tracker.pb-c.h"
 

@@ -1,6 +1,6 @@
 /* The table that the `policy` commands print. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_H
+#define QVT_QVTCTL_COMMANDS_POLICY_H
 
 #include "qvtctl/commands/policy_effect.h"
 

@@ -1,6 +1,6 @@
 /* The policies that one command writes or deletes, and the keys that its user has named. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_CHANGE_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_CHANGE_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_CHANGE_H
+#define QVT_QVTCTL_COMMANDS_POLICY_CHANGE_H
 
 #include "qvtctl/cli/harm.h"
 #include "qvtctl/commands/policy_edit.h"

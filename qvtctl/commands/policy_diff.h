@@ -1,6 +1,6 @@
 /* How two policies differ, field by field. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_DIFF_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_DIFF_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_DIFF_H
+#define QVT_QVTCTL_COMMANDS_POLICY_DIFF_H
 
 #include "base/arena.h"
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"

@@ -1,6 +1,6 @@
 /* The change that `policy update` makes to a stored policy. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_EDIT_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_EDIT_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_EDIT_H
+#define QVT_QVTCTL_COMMANDS_POLICY_EDIT_H
 
 #include "qvtctl/commands/policy_flags.h"
 

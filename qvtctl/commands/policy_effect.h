@@ -1,6 +1,6 @@
 /* Recognizes the keys of a policy that will not act, and names the command that would. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_EFFECT_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_EFFECT_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_EFFECT_H
+#define QVT_QVTCTL_COMMANDS_POLICY_EFFECT_H
 
 #include "qvtctl/commands/policy_change.h"
 

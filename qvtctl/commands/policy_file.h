@@ -1,6 +1,6 @@
 /* The files of `qvtctl apply`. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FILE_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FILE_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_FILE_H
+#define QVT_QVTCTL_COMMANDS_POLICY_FILE_H
 
 #include "qvtctl/cli/command.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"

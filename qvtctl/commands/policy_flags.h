@@ -1,6 +1,6 @@
 /* The flags of `policy set` and `policy update`, and the keys that they stand for. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FLAGS_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FLAGS_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_FLAGS_H
+#define QVT_QVTCTL_COMMANDS_POLICY_FLAGS_H
 
 #include "qvtctl/cli/shell_line.h"
 #include "qvtctl/commands/policy_diff.h"

@@ -1,6 +1,6 @@
 /* Where the values of a policy come from. A policy that is NULL sets nothing. `general` is the cluster's default. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_SOURCES_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_SOURCES_H
+#ifndef QVT_QVTCTL_COMMANDS_POLICY_SOURCES_H
+#define QVT_QVTCTL_COMMANDS_POLICY_SOURCES_H
 
 #include "qvtctl/cli/ask.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"

@@ -1,6 +1,6 @@
 /* The silos that a command works on: those that its arguments name, or those that --zone and --label match. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_SELECTION_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_SELECTION_H
+#ifndef QVT_QVTCTL_COMMANDS_SELECTION_H
+#define QVT_QVTCTL_COMMANDS_SELECTION_H
 
 #include "qvtctl/cli/session.h"
 

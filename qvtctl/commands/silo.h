@@ -1,6 +1,6 @@
 /* What the commands for silos share. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_SILO_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_SILO_H
+#ifndef QVT_QVTCTL_COMMANDS_SILO_H
+#define QVT_QVTCTL_COMMANDS_SILO_H
 
 #include "qvtctl/cli/host_port.h"
 #include "qvtctl/commands/selection.h"

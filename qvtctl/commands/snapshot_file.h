@@ -3,8 +3,8 @@
  *     qvt-snapshot FORMAT BYTES SHA256
  *
  * FORMAT is 1. BYTES and SHA256 are those of what follows the line. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_SNAPSHOT_FILE_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_SNAPSHOT_FILE_H
+#ifndef QVT_QVTCTL_COMMANDS_SNAPSHOT_FILE_H
+#define QVT_QVTCTL_COMMANDS_SNAPSHOT_FILE_H
 
 #include "base/arena.h"
 #include "qvtctl/cli/command.h"

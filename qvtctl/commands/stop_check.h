@@ -1,6 +1,6 @@
 /* Asks the stop check, and shows what it says. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_STOP_CHECK_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_STOP_CHECK_H
+#ifndef QVT_QVTCTL_COMMANDS_STOP_CHECK_H
+#define QVT_QVTCTL_COMMANDS_STOP_CHECK_H
 
 #include "qvtctl/cli/output/table.h"
 #include "qvtctl/commands/selection.h"

@@ -2,8 +2,8 @@
  *
  * A function that takes a line appends them to it. It reads the present state, so call it before the write. It appends
  * nothing for a state that the tracker does not tell. */
-#ifndef QVT_CLIENT_QVTCTL_COMMANDS_UNDO_H
-#define QVT_CLIENT_QVTCTL_COMMANDS_UNDO_H
+#ifndef QVT_QVTCTL_COMMANDS_UNDO_H
+#define QVT_QVTCTL_COMMANDS_UNDO_H
 
 #include "qvtctl/commands/policy_change.h"
 

@@ -9,8 +9,8 @@
  *
  * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within
  * maxLoad, lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
-#define QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
+#ifndef QVT_QVTCTL_PROXY_CHOICE_H
+#define QVT_QVTCTL_PROXY_CHOICE_H
 
 #include "qvtctl/proxy/known_routes.h"
 #include "qvtctl/proxy/plan.h"

@@ -2,8 +2,8 @@
  *
  * The proxy's counters say how many requests have ended at each server. If the log has fewer lines for a server, then
  * its silo has dropped the others. Such a failure has no user and no endpoint, so it casts no vote. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_DROP_LEDGER_H
-#define QVT_CLIENT_QVTCTL_PROXY_DROP_LEDGER_H
+#ifndef QVT_QVTCTL_PROXY_DROP_LEDGER_H
+#define QVT_QVTCTL_PROXY_DROP_LEDGER_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,8 +3,8 @@
  * Callers give up a request that hangs, but they also leave long polls and slow reports. The proxy's log shows the same
  * for both. So a request has hung only if it has waited far longer than is usual at its endpoint. Only the waits on the
  * current build decide what is usual, so a bad build cannot excuse itself. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HANGS_H
-#define QVT_CLIENT_QVTCTL_PROXY_HANGS_H
+#ifndef QVT_QVTCTL_PROXY_HANGS_H
+#define QVT_QVTCTL_PROXY_HANGS_H
 
 #include "qvtctl/proxy/usual_waits.h"
 

@@ -1,7 +1,7 @@
 /* The IP addresses of silos. A proxy may not look up the names of servers that are added while it runs, so qvtctl
  * does. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HOST_RESOLVER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HOST_RESOLVER_H
+#ifndef QVT_QVTCTL_PROXY_HOST_RESOLVER_H
+#define QVT_QVTCTL_PROXY_HOST_RESOLVER_H
 
 #include <uv.h>
 

@@ -1,7 +1,7 @@
 /* What a proxy knows of the silos of its type: what the tracker says, and which silos the tracker has lost. It is one
  * block of memory without pointers, so that it can be saved as it is. All functions are pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_ROUTES_H
-#define QVT_CLIENT_QVTCTL_PROXY_KNOWN_ROUTES_H
+#ifndef QVT_QVTCTL_PROXY_KNOWN_ROUTES_H
+#define QVT_QVTCTL_PROXY_KNOWN_ROUTES_H
 
 #include "qvt/routes.h"
 #include "rules/address.h"

@@ -1,7 +1,7 @@
 /* Remembers at which endpoints callers have left the target of the open rollout, so that messages can name them. No
  * verdict depends on this. Pure. Nothing here allocates memory. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_LEFT_ENDPOINTS_H
-#define QVT_CLIENT_QVTCTL_PROXY_LEFT_ENDPOINTS_H
+#ifndef QVT_QVTCTL_PROXY_LEFT_ENDPOINTS_H
+#define QVT_QVTCTL_PROXY_LEFT_ENDPOINTS_H
 
 #include "qvtctl/proxy/hangs.h"
 #include "rules/guard/voter.h"

@@ -1,7 +1,7 @@
 /* Tells the users who have lost their pin from the newcomers. Their new pins look the same, so the proxy remembers their
  * slots. After a restart, it takes those who have moved already for newcomers. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_MOVED_USERS_H
-#define QVT_CLIENT_QVTCTL_PROXY_MOVED_USERS_H
+#ifndef QVT_QVTCTL_PROXY_MOVED_USERS_H
+#define QVT_QVTCTL_PROXY_MOVED_USERS_H
 
 #include "qvtctl/proxy/plan.h"
 

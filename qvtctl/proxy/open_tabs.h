@@ -2,8 +2,8 @@
  *
  * Such a tab asks for scripts and actions by names that only the old build knows. A good target refuses these, so that
  * answer must not be a vote. Once the user has loaded a page from the target, the same answer shows a fault. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_OPEN_TABS_H
-#define QVT_CLIENT_QVTCTL_PROXY_OPEN_TABS_H
+#ifndef QVT_QVTCTL_PROXY_OPEN_TABS_H
+#define QVT_QVTCTL_PROXY_OPEN_TABS_H
 
 #include "qvtctl/proxy/plan.h"
 

@@ -1,7 +1,7 @@
 /* Remembers who uses a pin to one silo, and who lost that pin when the silo's pins ended. A user is the number with
  * which that user votes. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_PIN_USERS_H
-#define QVT_CLIENT_QVTCTL_PROXY_PIN_USERS_H
+#ifndef QVT_QVTCTL_PROXY_PIN_USERS_H
+#define QVT_QVTCTL_PROXY_PIN_USERS_H
 
 #include "rules/guard/votes.h"
 

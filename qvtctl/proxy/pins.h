@@ -1,6 +1,6 @@
 /* Decides which silos keep their pinned users, and which ones get the testers. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_PINS_H
-#define QVT_CLIENT_QVTCTL_PROXY_PINS_H
+#ifndef QVT_QVTCTL_PROXY_PINS_H
+#define QVT_QVTCTL_PROXY_PINS_H
 
 #include "qvtctl/proxy/choice.h"
 

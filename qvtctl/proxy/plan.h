@@ -1,6 +1,6 @@
 /* The servers that a proxy should have, and the servers that the requests of each slot go to. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_PLAN_H
-#define QVT_CLIENT_QVTCTL_PROXY_PLAN_H
+#ifndef QVT_QVTCTL_PROXY_PLAN_H
+#define QVT_QVTCTL_PROXY_PLAN_H
 
 #include "qvt/routes.h"
 #include "qvtctl/proxy/host_resolver.h"

@@ -1,6 +1,6 @@
 /* Makes plans from the tracker's routes or from saved ones, and from the results of the proxy's checks. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_PLANNER_H
-#define QVT_CLIENT_QVTCTL_PROXY_PLANNER_H
+#ifndef QVT_QVTCTL_PROXY_PLANNER_H
+#define QVT_QVTCTL_PROXY_PLANNER_H
 
 #include "qvtctl/proxy/state_file.h"
 #include "qvtctl/proxy/roster.h"

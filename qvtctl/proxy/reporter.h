@@ -1,6 +1,6 @@
 /* Tells the tracker what the roster has, and writes the tracker's answer into the roster. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_REPORTER_H
-#define QVT_CLIENT_QVTCTL_PROXY_REPORTER_H
+#ifndef QVT_QVTCTL_PROXY_REPORTER_H
+#define QVT_QVTCTL_PROXY_REPORTER_H
 
 #include "qvtctl/cli/async_call.h"
 #include "qvtctl/proxy/wrapper_poller.h"

@@ -1,6 +1,6 @@
 /* What the router knows of the silo behind each server: from the plan, from the proxy and from the tracker. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
-#define QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
+#ifndef QVT_QVTCTL_PROXY_ROSTER_H
+#define QVT_QVTCTL_PROXY_ROSTER_H
 
 #include "qvtctl/proxy/drop_ledger.h"
 #include "qvtctl/proxy/hangs.h"

@@ -1,6 +1,6 @@
 /* Keeps HAProxy on the routes of one actor type, and tells the tracker of its requests. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_ROUTER_H
-#define QVT_CLIENT_QVTCTL_PROXY_ROUTER_H
+#ifndef QVT_QVTCTL_PROXY_ROUTER_H
+#define QVT_QVTCTL_PROXY_ROUTER_H
 
 #include "qvt/find.h"
 #include "qvtctl/cli/command.h"

@@ -2,8 +2,8 @@
  *
  * A program may open its port long before it answers. So a silo is `new` until it first passes the proxy's check, and
  * at most for SILO_START_MAX_US. A new silo is `starting` if another server can take its visitors. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_STARTING_H
-#define QVT_CLIENT_QVTCTL_PROXY_STARTING_H
+#ifndef QVT_QVTCTL_PROXY_STARTING_H
+#define QVT_QVTCTL_PROXY_STARTING_H
 
 #include "qvtctl/proxy/choice.h"
 #include "qvtctl/proxy/roster.h"

@@ -1,6 +1,6 @@
 /* The file of --state. It has a head with a checksum, and then a struct known_routes as it is in memory. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
-#define QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
+#ifndef QVT_QVTCTL_PROXY_STATE_FILE_H
+#define QVT_QVTCTL_PROXY_STATE_FILE_H
 
 #include "qvtctl/cli/command.h"
 #include "qvtctl/proxy/known_routes.h"

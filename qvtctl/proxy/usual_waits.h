@@ -1,7 +1,7 @@
 /* Remembers how long callers have recently waited for an answer at each endpoint. Pure.
  * Nothing here allocates memory, so sizeof (struct usual_waits) is the limit. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_USUAL_WAITS_H
-#define QVT_CLIENT_QVTCTL_PROXY_USUAL_WAITS_H
+#ifndef QVT_QVTCTL_PROXY_USUAL_WAITS_H
+#define QVT_QVTCTL_PROXY_USUAL_WAITS_H
 
 #include <limits.h>
 

@@ -1,7 +1,7 @@
 /* Calls KeepSlots at the wrappers whose slots have state, and writes their answers into the roster. Nothing here
  * waits. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_WRAPPER_POLLER_H
-#define QVT_CLIENT_QVTCTL_PROXY_WRAPPER_POLLER_H
+#ifndef QVT_QVTCTL_PROXY_WRAPPER_POLLER_H
+#define QVT_QVTCTL_PROXY_WRAPPER_POLLER_H
 
 #include "qvt/rpc/runtime.h"
 #include "qvtctl/proxy/roster.h"

@@ -1,6 +1,6 @@
 /* Ends a release whose build has not come up. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_ABANDON_H
-#define QVT_CLIENT_QVTCTL_RELEASE_ABANDON_H
+#ifndef QVT_QVTCTL_RELEASE_ABANDON_H
+#define QVT_QVTCTL_RELEASE_ABANDON_H
 
 #include "qvtctl/release/release.h"
 

@@ -1,6 +1,6 @@
 /* Asks the tracker how the silos of a build do in the checks of the proxies. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_CHECKS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_CHECKS_H
+#ifndef QVT_QVTCTL_RELEASE_CHECKS_H
+#define QVT_QVTCTL_RELEASE_CHECKS_H
 
 #include "qvtctl/release/release.h"
 

@@ -1,6 +1,6 @@
 /* Begins, reads and cancels the drains of single silos for a release. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_DRAINS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_DRAINS_H
+#ifndef QVT_QVTCTL_RELEASE_DRAINS_H
+#define QVT_QVTCTL_RELEASE_DRAINS_H
 
 #include "qvtctl/release/release.h"
 #include "quark/version/v1/silo.fields.h"

@@ -2,8 +2,8 @@
  *
  * Logs and the output of tools may follow a failure, and CI often shows only the end of a job. So a release collects
  * its reasons here, and prints them as its last line. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_FAILURE_H
-#define QVT_CLIENT_QVTCTL_RELEASE_FAILURE_H
+#ifndef QVT_QVTCTL_RELEASE_FAILURE_H
+#define QVT_QVTCTL_RELEASE_FAILURE_H
 
 #include "qvt/status.h"
 #include "qvtctl/release/outcome.h"

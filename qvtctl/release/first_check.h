@@ -2,8 +2,8 @@
  *
  * A proxy that has no healthy silo uses the others, so that a wrong check cannot keep a site down. So the release of
  * such a build succeeds, and may do so before the first check has a result. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_FIRST_CHECK_H
-#define QVT_CLIENT_QVTCTL_RELEASE_FIRST_CHECK_H
+#ifndef QVT_QVTCTL_RELEASE_FIRST_CHECK_H
+#define QVT_QVTCTL_RELEASE_FIRST_CHECK_H
 
 #include "qvtctl/release/release.h"
 

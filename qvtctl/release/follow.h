@@ -1,6 +1,6 @@
 /* Follows the rollout of a release until it has a result. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_FOLLOW_H
-#define QVT_CLIENT_QVTCTL_RELEASE_FOLLOW_H
+#ifndef QVT_QVTCTL_RELEASE_FOLLOW_H
+#define QVT_QVTCTL_RELEASE_FOLLOW_H
 
 #include "qvtctl/release/release.h"
 

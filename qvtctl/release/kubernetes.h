@@ -1,6 +1,6 @@
 /* The platform of `qvtctl release kubernetes`: a Deployment starts and stops the silos. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_KUBERNETES_H
-#define QVT_CLIENT_QVTCTL_RELEASE_KUBERNETES_H
+#ifndef QVT_QVTCTL_RELEASE_KUBERNETES_H
+#define QVT_QVTCTL_RELEASE_KUBERNETES_H
 
 #include "qvtctl/release/release.h"
 

@@ -2,8 +2,8 @@
  *
  * The tracker forgets a silo's users when that silo ends, so the release asks before it stops a build. A call that
  * fails only makes the count too low. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_LOST_PINS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_LOST_PINS_H
+#ifndef QVT_QVTCTL_RELEASE_LOST_PINS_H
+#define QVT_QVTCTL_RELEASE_LOST_PINS_H
 
 #include "qvtctl/release/release.h"
 

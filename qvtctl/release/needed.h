@@ -1,6 +1,6 @@
 /* Handles a build that callers need. The release waits for a brief need to end, and else leaves the build running. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
-#define QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
+#ifndef QVT_QVTCTL_RELEASE_NEEDED_H
+#define QVT_QVTCTL_RELEASE_NEEDED_H
 
 #include "qvtctl/release/release.h"
 

@@ -2,8 +2,8 @@
  * OUTCOME_OK at once.
  *
  * No outcome means "not yet" or "try again". A step that waits has a loop of its own, or is called by one. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_OUTCOME_H
-#define QVT_CLIENT_QVTCTL_RELEASE_OUTCOME_H
+#ifndef QVT_QVTCTL_RELEASE_OUTCOME_H
+#define QVT_QVTCTL_RELEASE_OUTCOME_H
 
 #include "qvtctl/cli/command.h"
 

@@ -1,6 +1,6 @@
 /* The course of a release, from its flags to its exit code. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_PHASES_H
-#define QVT_CLIENT_QVTCTL_RELEASE_PHASES_H
+#ifndef QVT_QVTCTL_RELEASE_PHASES_H
+#define QVT_QVTCTL_RELEASE_PHASES_H
 
 #include "qvtctl/release/release.h"
 

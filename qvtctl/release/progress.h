@@ -1,6 +1,6 @@
 /* Decides which steps and waits of its rollout a release prints. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_PROGRESS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_PROGRESS_H
+#ifndef QVT_QVTCTL_RELEASE_PROGRESS_H
+#define QVT_QVTCTL_RELEASE_PROGRESS_H
 
 #include "qvtctl/release/release.h"
 

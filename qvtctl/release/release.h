@@ -2,8 +2,8 @@
  *
  * A release stores nothing. It reads what is left to do from the tracker and the platform, so it can run
  * again. A "poll" is one reading of the rollout, the service and its silos from the tracker. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
-#define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
+#ifndef QVT_QVTCTL_RELEASE_RELEASE_H
+#define QVT_QVTCTL_RELEASE_RELEASE_H
 
 #include "qvtctl/release/tool.h"
 #include "qvtctl/rollout/waiter.h"

@@ -1,6 +1,6 @@
 /* Prints how the rollout of a release has ended. The last line has the reason, so these lines leave it out. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_RESULT_H
-#define QVT_CLIENT_QVTCTL_RELEASE_RESULT_H
+#ifndef QVT_QVTCTL_RELEASE_RESULT_H
+#define QVT_QVTCTL_RELEASE_RESULT_H
 
 #include "qvtctl/release/release.h"
 

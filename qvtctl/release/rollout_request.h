@@ -1,6 +1,6 @@
 /* Asks the tracker for a rollout that it does not start by itself, because it knows the build already. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
-#define QVT_CLIENT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
+#ifndef QVT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
+#define QVT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
 
 #include "qvtctl/release/release.h"
 

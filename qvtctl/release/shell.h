@@ -1,6 +1,6 @@
 /* The platform of `qvtctl release SERVICE BUILD`: commands of the user start and stop the silos. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_SHELL_H
-#define QVT_CLIENT_QVTCTL_RELEASE_SHELL_H
+#ifndef QVT_QVTCTL_RELEASE_SHELL_H
+#define QVT_QVTCTL_RELEASE_SHELL_H
 
 #include "qvtctl/release/release.h"
 

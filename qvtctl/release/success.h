@@ -1,7 +1,7 @@
 /* Describes the evidence for a successful release: the trial, a number of users, or none. It also names the busy
  * types for which there is no evidence, and the failures that did not stop the build. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
+#ifndef QVT_QVTCTL_RELEASE_SUCCESS_H
+#define QVT_QVTCTL_RELEASE_SUCCESS_H
 
 #include "qvtctl/release/release.h"
 

@@ -1,6 +1,6 @@
 /* Drains and stops the builds that a release has made needless. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
+#ifndef QVT_QVTCTL_RELEASE_TEARDOWN_H
+#define QVT_QVTCTL_RELEASE_TEARDOWN_H
 
 #include "qvtctl/release/release.h"
 

@@ -1,6 +1,6 @@
 /* Runs one of the user's programs, such as docker or kubectl, and waits for its end. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
+#ifndef QVT_QVTCTL_RELEASE_TOOL_H
+#define QVT_QVTCTL_RELEASE_TOOL_H
 
 #include "qvtctl/cli/command.h"
 #include "qvtctl/cli/document.h"

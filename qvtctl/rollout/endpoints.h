@@ -1,6 +1,6 @@
 /* What the guard has seen of a rollout's endpoints, and what it has not seen. */
-#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_ENDPOINTS_H
-#define QVT_CLIENT_QVTCTL_ROLLOUT_ENDPOINTS_H
+#ifndef QVT_QVTCTL_ROLLOUT_ENDPOINTS_H
+#define QVT_QVTCTL_ROLLOUT_ENDPOINTS_H
 
 #include "qvtctl/rollout/show.h"
 

@@ -1,6 +1,6 @@
 /* The advice for a rollout that was stopped because callers gave up. The target may be slow on purpose. */
-#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_HANG_ADVICE_H
-#define QVT_CLIENT_QVTCTL_ROLLOUT_HANG_ADVICE_H
+#ifndef QVT_QVTCTL_ROLLOUT_HANG_ADVICE_H
+#define QVT_QVTCTL_ROLLOUT_HANG_ADVICE_H
 
 #include "qvtctl/rollout/show.h"
 

@@ -1,6 +1,6 @@
 /* Reads the tracker's messages about rollouts, services and builds. */
-#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_MESSAGES_H
-#define QVT_CLIENT_QVTCTL_ROLLOUT_MESSAGES_H
+#ifndef QVT_QVTCTL_ROLLOUT_MESSAGES_H
+#define QVT_QVTCTL_ROLLOUT_MESSAGES_H
 
 #include "qvtctl/cli/session.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"

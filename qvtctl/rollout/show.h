@@ -1,6 +1,6 @@
 /* Rollouts and builds as people read them. */
-#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_SHOW_H
-#define QVT_CLIENT_QVTCTL_ROLLOUT_SHOW_H
+#ifndef QVT_QVTCTL_ROLLOUT_SHOW_H
+#define QVT_QVTCTL_ROLLOUT_SHOW_H
 
 #include "qvtctl/cli/output/table.h"
 #include "qvtctl/rollout/messages.h"

@@ -1,6 +1,6 @@
 /* The wait for the result of a rollout, as `rollout wait` and `release` share it. */
-#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_WAITER_H
-#define QVT_CLIENT_QVTCTL_ROLLOUT_WAITER_H
+#ifndef QVT_QVTCTL_ROLLOUT_WAITER_H
+#define QVT_QVTCTL_ROLLOUT_WAITER_H
 
 #include "qvtctl/cli/session.h"
 #include "qvtctl/rollout/show.h"

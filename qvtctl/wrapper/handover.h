@@ -1,6 +1,6 @@
 /* Decides when a slot may leave the silo, and moves its state with --give and --take. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_HANDOVER_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_HANDOVER_H
+#ifndef QVT_QVTCTL_WRAPPER_HANDOVER_H
+#define QVT_QVTCTL_WRAPPER_HANDOVER_H
 
 #include "qvt/homes.h"
 #include "base/buf.h"

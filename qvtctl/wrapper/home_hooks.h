@@ -1,7 +1,7 @@
 /* The callbacks through which libqvt gives homes to a wrapped program. libqvt never sees the program's actors, so
  * their state can move only slot by slot. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_HOME_HOOKS_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_HOME_HOOKS_H
+#ifndef QVT_QVTCTL_WRAPPER_HOME_HOOKS_H
+#define QVT_QVTCTL_WRAPPER_HOME_HOOKS_H
 
 #include "qvt/homes.h"
 #include "qvtctl/wrapper/handover.h"

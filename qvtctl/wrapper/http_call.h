@@ -1,6 +1,6 @@
 /* One HTTP/1.1 request to the program or to Docker. It runs on a thread, and has input and output as a command has. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_HTTP_CALL_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_HTTP_CALL_H
+#ifndef QVT_QVTCTL_WRAPPER_HTTP_CALL_H
+#define QVT_QVTCTL_WRAPPER_HTTP_CALL_H
 
 #include <pthread.h>
 

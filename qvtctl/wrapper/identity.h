@@ -1,6 +1,6 @@
 /* Finds the id and the address of a silo whose flags name only its port. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_IDENTITY_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_IDENTITY_H
+#ifndef QVT_QVTCTL_WRAPPER_IDENTITY_H
+#define QVT_QVTCTL_WRAPPER_IDENTITY_H
 
 #include "qvt/client.h"
 #include "base/arena.h"

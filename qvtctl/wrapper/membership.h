@@ -1,7 +1,7 @@
 /* The membership of the wrapper's silo in the cluster: the silo joins, drains and leaves. libqvt runs the silo on
  * threads of its own. They only send events through a pipe, so everything here belongs to the wrapper's thread. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_MEMBERSHIP_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_MEMBERSHIP_H
+#ifndef QVT_QVTCTL_WRAPPER_MEMBERSHIP_H
+#define QVT_QVTCTL_WRAPPER_MEMBERSHIP_H
 
 #include <semaphore.h>
 

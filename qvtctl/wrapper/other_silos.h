@@ -2,8 +2,8 @@
  *
  * A silo of an unproven build at 0 % does not count. Otherwise a slow silo would leave, and its visitors would reach a
  * build that is in its trial or has been rejected. So the question takes two calls: for the builds, and for the silos. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_OTHER_SILOS_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_OTHER_SILOS_H
+#ifndef QVT_QVTCTL_WRAPPER_OTHER_SILOS_H
+#define QVT_QVTCTL_WRAPPER_OTHER_SILOS_H
 
 #include "qvt/silo.h"
 #include "qvtctl/cli/async_call.h"

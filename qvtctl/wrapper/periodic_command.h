@@ -1,7 +1,7 @@
 /* A shell command or a URL that the wrapper runs again and again, one run at a time, such as --check. The handover uses
  * it for single runs of --give and --take too. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_PERIODIC_COMMAND_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_PERIODIC_COMMAND_H
+#ifndef QVT_QVTCTL_WRAPPER_PERIODIC_COMMAND_H
+#define QVT_QVTCTL_WRAPPER_PERIODIC_COMMAND_H
 
 #include <stdbool.h>
 #include <stdint.h>

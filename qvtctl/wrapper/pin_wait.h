@@ -1,7 +1,7 @@
 /* Knows when the silo last had a user that a proxy has pinned to it. Proxies and trackers forget these users when they
  * restart, so the wrapper tracks them from its start. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
+#ifndef QVT_QVTCTL_WRAPPER_PIN_WAIT_H
+#define QVT_QVTCTL_WRAPPER_PIN_WAIT_H
 
 #include "qvtctl/wrapper/port_watch.h"
 #include "qvtctl/wrapper/tracker_poller.h"

@@ -1,7 +1,7 @@
 /* Judges who uses the program's port, from the size and the time of each connection. The wrapper needs this while no
  * report of a proxy reaches it. Pure. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_PORT_USE_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_PORT_USE_H
+#ifndef QVT_QVTCTL_WRAPPER_PORT_USE_H
+#define QVT_QVTCTL_WRAPPER_PORT_USE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* Asks the kernel for the TCP connections to a port of this machine. It needs no privilege, and sees no content. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_PORT_WATCH_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_PORT_WATCH_H
+#ifndef QVT_QVTCTL_WRAPPER_PORT_WATCH_H
+#define QVT_QVTCTL_WRAPPER_PORT_WATCH_H
 
 #include "qvtctl/wrapper/port.h"
 #include "qvtctl/wrapper/port_use.h"

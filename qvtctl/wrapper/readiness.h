@@ -2,8 +2,8 @@
  *
  * The silo is JOINING until a check passes. A status only moves forward. So if checks fail later, the silo leaves, and
  * the caller lets it join again. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_READINESS_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_READINESS_H
+#ifndef QVT_QVTCTL_WRAPPER_READINESS_H
+#define QVT_QVTCTL_WRAPPER_READINESS_H
 
 #include "qvtctl/wrapper/membership.h"
 #include "qvtctl/wrapper/tracker_poller.h"

@@ -1,6 +1,6 @@
 /* The wrapper reads its signals from a descriptor, and passes them on to the program. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_SIGNALS_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_SIGNALS_H
+#ifndef QVT_QVTCTL_WRAPPER_SIGNALS_H
+#define QVT_QVTCTL_WRAPPER_SIGNALS_H
 
 #include <stdbool.h>
 

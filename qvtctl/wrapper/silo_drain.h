@@ -1,7 +1,7 @@
 /* Takes a wrapped silo through a drain, and says when nothing is left to wait for. It starts and signals no program.
  * Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_SILO_DRAIN_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_SILO_DRAIN_H
+#ifndef QVT_QVTCTL_WRAPPER_SILO_DRAIN_H
+#define QVT_QVTCTL_WRAPPER_SILO_DRAIN_H
 
 #include "qvtctl/wrapper/handover.h"
 #include "qvtctl/wrapper/membership.h"

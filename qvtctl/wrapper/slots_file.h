@@ -1,7 +1,7 @@
 /* The file that tells the program which slots its silo holds: {"until":SECONDS-SINCE-1970,"slots":{"TYPE":[0,7]}}.
  * A reader never sees half of it. Any thread may call these functions. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_SLOTS_FILE_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_SLOTS_FILE_H
+#ifndef QVT_QVTCTL_WRAPPER_SLOTS_FILE_H
+#define QVT_QVTCTL_WRAPPER_SLOTS_FILE_H
 
 #include <pthread.h>
 

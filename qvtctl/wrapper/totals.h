@@ -1,6 +1,6 @@
 /* Turns the totals that --calls prints into the calls since the last reading. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_TOTALS_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_TOTALS_H
+#ifndef QVT_QVTCTL_WRAPPER_TOTALS_H
+#define QVT_QVTCTL_WRAPPER_TOTALS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* Polls the tracker for what the wrapper cannot see itself: whether proxies still use its silo, and whether the other
  * silos are healthy. Only the wrapper's thread may use the poller. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_TRACKER_POLLER_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_TRACKER_POLLER_H
+#ifndef QVT_QVTCTL_WRAPPER_TRACKER_POLLER_H
+#define QVT_QVTCTL_WRAPPER_TRACKER_POLLER_H
 
 #include "qvt/silo.h"
 #include "qvtctl/cli/async_call.h"

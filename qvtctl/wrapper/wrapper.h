@@ -1,6 +1,6 @@
 /* Runs a program that knows nothing of qvt, and is its silo. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_WRAPPER_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_WRAPPER_H
+#ifndef QVT_QVTCTL_WRAPPER_WRAPPER_H
+#define QVT_QVTCTL_WRAPPER_WRAPPER_H
 
 #include "qvtctl/wrapper/handover.h"
 #include "qvtctl/wrapper/membership.h"

@@ -1,6 +1,6 @@
 /* Tells the user of the gRPC calls that have outlasted a drain. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_CLOSED_CALLS_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_CLOSED_CALLS_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_CLOSED_CALLS_H
+#define QVT_QVTCTL_CLI_OUTPUT_CLOSED_CALLS_H
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 /* Lists of messages as tables. A command describes the columns, and this fills the cells. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_COLUMNS_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_COLUMNS_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_COLUMNS_H
+#define QVT_QVTCTL_CLI_OUTPUT_COLUMNS_H
 
 #include "qvtctl/cli/output/table.h"
 

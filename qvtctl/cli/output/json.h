@@ -1,6 +1,6 @@
 /* Whole messages as JSON, one a line, or as YAML. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_JSON_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_JSON_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_JSON_H
+#define QVT_QVTCTL_CLI_OUTPUT_JSON_H
 
 #include <protobuf-c/protobuf-c.h>
 

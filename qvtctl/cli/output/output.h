@@ -1,6 +1,6 @@
 /* Where commands print, and whether it reaches its reader. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_OUTPUT_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_OUTPUT_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_OUTPUT_H
+#define QVT_QVTCTL_CLI_OUTPUT_OUTPUT_H
 
 #include <stdarg.h>
 #include <stdbool.h>

@@ -2,8 +2,8 @@
  *
  * A list first offers each row about the past. Then it asks which of these rows are hidden, and prints the count below
  * its table. Pipes, -o wide and -o name hide nothing. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
+#define QVT_QVTCTL_CLI_OUTPUT_PAST_ROWS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* The errors, warnings and notices that a command prints on stderr. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_REPORT_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_REPORT_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_REPORT_H
+#define QVT_QVTCTL_CLI_OUTPUT_REPORT_H
 
 #include "qvt/error.h"
 #include "qvtctl/cli/command.h"

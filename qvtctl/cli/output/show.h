@@ -1,6 +1,6 @@
 /* Messages of the contract as people read them. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_SHOW_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_SHOW_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_SHOW_H
+#define QVT_QVTCTL_CLI_OUTPUT_SHOW_H
 
 #include <protobuf-c/protobuf-c.h>
 

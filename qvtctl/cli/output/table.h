@@ -1,6 +1,6 @@
 /* Rows of text in aligned columns. What peers sent is escaped, so that it cannot steer a terminal. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_TABLE_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_TABLE_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_TABLE_H
+#define QVT_QVTCTL_CLI_OUTPUT_TABLE_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* The warning about an endpoint that callers leave, and that the target of a rollout has never answered. The proxy,
  * `release` and `rollout status` use the same words. */
-#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_UNANSWERED_H
-#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_UNANSWERED_H
+#ifndef QVT_QVTCTL_CLI_OUTPUT_UNANSWERED_H
+#define QVT_QVTCTL_CLI_OUTPUT_UNANSWERED_H
 
 #include "rules/guard/endpoint.h"
 

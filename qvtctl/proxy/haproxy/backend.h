@@ -1,6 +1,6 @@
 /* Makes a backend of a running HAProxy follow the routes of an actor type. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_BACKEND_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_BACKEND_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_BACKEND_H
+#define QVT_QVTCTL_PROXY_HAPROXY_BACKEND_H
 
 #include "qvtctl/proxy/haproxy/worker.h"
 #include "qvtctl/proxy/plan.h"

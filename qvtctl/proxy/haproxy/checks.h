@@ -1,6 +1,6 @@
 /* Reads the results of HAProxy's checks, and lets it probe the silos at which requests hang. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHECKS_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHECKS_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_CHECKS_H
+#define QVT_QVTCTL_PROXY_HAPROXY_CHECKS_H
 
 #include "qvtctl/proxy/haproxy/worker.h"
 

@@ -1,6 +1,6 @@
 /* The HAProxy that `route haproxy --run` starts itself. It cannot outlive qvtctl. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_CHILD_H
+#define QVT_QVTCTL_PROXY_HAPROXY_CHILD_H
 
 #include "qvtctl/proxy/haproxy/run_folder.h"
 #include "qvtctl/wrapper/process.h"

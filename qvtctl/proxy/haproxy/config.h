@@ -1,6 +1,6 @@
 /* HAProxy's configuration for one actor type. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CONFIG_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CONFIG_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_CONFIG_H
+#define QVT_QVTCTL_PROXY_HAPROXY_CONFIG_H
 
 #include <stdio.h>
 

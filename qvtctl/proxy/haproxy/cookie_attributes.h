@@ -1,6 +1,6 @@
 /* Chooses the attributes of the cookies that the proxy sets. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_COOKIE_ATTRIBUTES_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_COOKIE_ATTRIBUTES_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_COOKIE_ATTRIBUTES_H
+#define QVT_QVTCTL_PROXY_HAPROXY_COOKIE_ATTRIBUTES_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 

@@ -1,6 +1,6 @@
 /* Takes all processes of HAProxy through the steps that the router needs. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DRIVER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DRIVER_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_DRIVER_H
+#define QVT_QVTCTL_PROXY_HAPROXY_DRIVER_H
 
 #include "qvtctl/cli/command.h"
 #include "qvtctl/proxy/haproxy/backend.h"

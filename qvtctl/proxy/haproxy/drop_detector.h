@@ -1,6 +1,6 @@
 /* Finds the requests that a silo drops without an answer. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROP_DETECTOR_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROP_DETECTOR_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_DROP_DETECTOR_H
+#define QVT_QVTCTL_PROXY_HAPROXY_DROP_DETECTOR_H
 
 #include <stdbool.h>
 #include <stdint.h>

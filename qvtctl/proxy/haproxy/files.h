@@ -1,6 +1,6 @@
 /* The files that belong to HAProxy's configuration. If a function returns false, it has reported the failure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_FILES_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_FILES_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_FILES_H
+#define QVT_QVTCTL_PROXY_HAPROXY_FILES_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 

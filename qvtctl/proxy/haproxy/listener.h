@@ -1,6 +1,6 @@
 /* Turns --listen into the addresses of HAProxy's `bind` line. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_LISTENER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_LISTENER_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_LISTENER_H
+#define QVT_QVTCTL_PROXY_HAPROXY_LISTENER_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 

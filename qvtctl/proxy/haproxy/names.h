@@ -1,6 +1,6 @@
 /* The names in HAProxy's configuration. Names from the tracker are encoded, so that they mean nothing to HAProxy. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_NAMES_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_NAMES_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_NAMES_H
+#define QVT_QVTCTL_PROXY_HAPROXY_NAMES_H
 
 #include <stdbool.h>
 

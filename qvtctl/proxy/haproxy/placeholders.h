@@ -1,6 +1,6 @@
 /* The values of the placeholders in templates/, such as @MAP@. Each function takes empty values, and fills them. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_PLACEHOLDERS_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_PLACEHOLDERS_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_PLACEHOLDERS_H
+#define QVT_QVTCTL_PROXY_HAPROXY_PLACEHOLDERS_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 #include "qvtctl/proxy/haproxy/template.h"

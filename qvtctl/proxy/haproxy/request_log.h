@@ -2,8 +2,8 @@
  *
  * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because
  * Linux queues only 10 datagrams for it by default. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUEST_LOG_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUEST_LOG_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_REQUEST_LOG_H
+#define QVT_QVTCTL_PROXY_HAPROXY_REQUEST_LOG_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 #include "qvtctl/proxy/haproxy/socket.h"

@@ -1,6 +1,6 @@
 /* The temporary folder of the HAProxy that qvtctl runs, and its sockets. They outlast a cleaner of /tmp. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_RUN_FOLDER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_RUN_FOLDER_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_RUN_FOLDER_H
+#define QVT_QVTCTL_PROXY_HAPROXY_RUN_FOLDER_H
 
 #include "qvtctl/proxy/haproxy/config.h"
 #include "qvtctl/proxy/haproxy/socket.h"

@@ -1,7 +1,7 @@
 /* One connection to HAProxy's runtime API, with blocking commands. All commands of a connection reach the same process,
  * even during a reload. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_SOCKET_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_SOCKET_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_SOCKET_H
+#define QVT_QVTCTL_PROXY_HAPROXY_SOCKET_H
 
 #include "base/buf.h"
 #include "qvt/error.h"

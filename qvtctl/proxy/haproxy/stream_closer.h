@@ -1,6 +1,6 @@
 /* The streams that one process of HAProxy should close. Each takes two commands, so thousands need several turns. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_STREAM_CLOSER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_STREAM_CLOSER_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_STREAM_CLOSER_H
+#define QVT_QVTCTL_PROXY_HAPROXY_STREAM_CLOSER_H
 
 #include "qvtctl/proxy/haproxy/socket.h"
 

@@ -2,8 +2,8 @@
  *
  * The templates are part of qvtctl, so a fault in them is our own bug. These functions then name the fault, and abort.
  * If memory runs out, they end qvtctl. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_TEMPLATE_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_TEMPLATE_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_TEMPLATE_H
+#define QVT_QVTCTL_PROXY_HAPROXY_TEMPLATE_H
 
 #include "base/buf.h"
 

@@ -1,6 +1,6 @@
 /* Asks HAProxy which servers and slots are in use, and ends what must not go on. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_USAGE_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_USAGE_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_USAGE_H
+#define QVT_QVTCTL_PROXY_HAPROXY_USAGE_H
 
 #include "qvtctl/proxy/haproxy/worker.h"
 

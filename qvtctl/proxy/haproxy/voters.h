@@ -1,7 +1,7 @@
 /* Tells users apart whom their slots do not: clients that send only an Authorization header, and pinned users who share
  * an address. Such a user votes with a number from 0 to 1023 in place of the slot. That number never chooses a silo. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_VOTERS_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_VOTERS_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_VOTERS_H
+#define QVT_QVTCTL_PROXY_HAPROXY_VOTERS_H
 
 #include "qvtctl/proxy/haproxy/socket.h"
 

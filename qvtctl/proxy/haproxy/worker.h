@@ -1,7 +1,7 @@
 /* One process of HAProxy. After a reload, the old process goes on with its open requests, but takes no new connection
  * to its socket. So qvtctl keeps its connections to each process. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_WORKER_H
+#define QVT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
 #include "qvtctl/proxy/haproxy/stream_closer.h"
 #include "qvtctl/proxy/haproxy/drop_detector.h"

@@ -2,8 +2,8 @@
  *
  * A "service" is a member of `services` in the output of `compose config`, so its key is its name. That output has
  * secrets, so messages show only names and paths from it. A function that fails adds to the release's failure. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_COMPOSE_COMPOSE_H
-#define QVT_CLIENT_QVTCTL_RELEASE_COMPOSE_COMPOSE_H
+#ifndef QVT_QVTCTL_RELEASE_COMPOSE_COMPOSE_H
+#define QVT_QVTCTL_RELEASE_COMPOSE_COMPOSE_H
 
 #include "qvtctl/agent/compose_build.h"
 #include "qvtctl/release/release.h"

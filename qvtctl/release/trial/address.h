@@ -1,6 +1,6 @@
 /* Reads the addresses of web pages as a browser does. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_ADDRESS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_ADDRESS_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_ADDRESS_H
+#define QVT_QVTCTL_RELEASE_TRIAL_ADDRESS_H
 
 #include <stdbool.h>
 

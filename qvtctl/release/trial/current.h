@@ -1,8 +1,8 @@
 /* Loads the pages of --try from a build that is current without a trial, such as the first build of a service.
  *
  * Such a build has the visitors already, so the result changes nothing at the tracker. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_CURRENT_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_CURRENT_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_CURRENT_H
+#define QVT_QVTCTL_RELEASE_TRIAL_CURRENT_H
 
 #include "qvtctl/release/trial/tries.h"
 

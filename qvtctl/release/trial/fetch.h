@@ -1,6 +1,6 @@
 /* Sends one GET through the user's curl, which has the user's certificates. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_FETCH_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_FETCH_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_FETCH_H
+#define QVT_QVTCTL_RELEASE_TRIAL_FETCH_H
 
 #include <stdint.h>
 

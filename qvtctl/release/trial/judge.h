@@ -1,6 +1,6 @@
 /* Judges the answers of a trial, and compares the new build with the old one. Pure. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_JUDGE_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_JUDGE_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_JUDGE_H
+#define QVT_QVTCTL_RELEASE_TRIAL_JUDGE_H
 
 #include "qvtctl/release/trial/fetch.h"
 #include "qvtctl/release/trial/page.h"

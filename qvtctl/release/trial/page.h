@@ -1,6 +1,6 @@
 /* Finds the title of an HTML page, and its assets: the scripts and style sheets that a browser would load. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_PAGE_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_PAGE_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_PAGE_H
+#define QVT_QVTCTL_RELEASE_TRIAL_PAGE_H
 
 #include "qvt/slice.h"
 #include "qvtctl/release/trial/address.h"

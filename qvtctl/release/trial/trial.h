@@ -1,8 +1,8 @@
 /* The trial of a release: --try and --test ask the new build while it waits at 0 %, and approve or reject it.
  *
  * Without these flags, release->trial stays NULL. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIAL_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIAL_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_TRIAL_H
+#define QVT_QVTCTL_RELEASE_TRIAL_TRIAL_H
 
 #include "qvtctl/release/release.h"
 

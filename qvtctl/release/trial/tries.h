@@ -1,6 +1,6 @@
 /* Visits the URLs of --try, and plans further tries for those that do not pass. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIES_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIES_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_TRIES_H
+#define QVT_QVTCTL_RELEASE_TRIAL_TRIES_H
 
 #include "qvtctl/release/release.h"
 #include "qvtctl/release/trial/visit.h"

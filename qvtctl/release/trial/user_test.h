@@ -1,6 +1,6 @@
 /* Runs the command of --test, and finds out whether it has reached the new build. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_USER_TEST_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_USER_TEST_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_USER_TEST_H
+#define QVT_QVTCTL_RELEASE_TRIAL_USER_TEST_H
 
 #include "qvtctl/release/release.h"
 #include "qvtctl/release/trial/judge.h"

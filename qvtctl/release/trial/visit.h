@@ -1,6 +1,6 @@
 /* Loads a page and its assets from the new build, and from the old one as far as the verdict needs that. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_VISIT_H
-#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_VISIT_H
+#ifndef QVT_QVTCTL_RELEASE_TRIAL_VISIT_H
+#define QVT_QVTCTL_RELEASE_TRIAL_VISIT_H
 
 #include "qvtctl/release/trial/judge.h"
 

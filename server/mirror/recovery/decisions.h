@@ -7,8 +7,8 @@
  * themselves overrules no decision.
  *
  * A resume, an uncordon or a cancel comes back only if the store also lost the decision that it ended. */
-#ifndef QVT_SERVER_MIRROR_DECISIONS_H
-#define QVT_SERVER_MIRROR_DECISIONS_H
+#ifndef QVT_SERVER_MIRROR_RECOVERY_DECISIONS_H
+#define QVT_SERVER_MIRROR_RECOVERY_DECISIONS_H
 
 #include "server/mirror/mirror.h"
 #include "server/record/images.h"

@@ -1,7 +1,7 @@
 /* Reads from the audit log whether the cluster has lost all its records. propose/recovery/lost_store.h writes the
  * entries. docs/internals/adr/lost-store.md says why the log holds this. Times come from the wall clock. */
-#ifndef QVT_SERVER_MIRROR_LOST_STORE_H
-#define QVT_SERVER_MIRROR_LOST_STORE_H
+#ifndef QVT_SERVER_MIRROR_RECOVERY_LOST_STORE_H
+#define QVT_SERVER_MIRROR_RECOVERY_LOST_STORE_H
 
 #include "server/mirror/mirror.h"
 

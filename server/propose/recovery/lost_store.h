@@ -1,8 +1,8 @@
 /* Notes in the audit log that the cluster has lost all its records, and that a restore has followed.
  * mirror/recovery/lost_store.h reads these entries. Private to server/propose. Both functions may fail with
  * NO_MEMORY. */
-#ifndef QVT_SERVER_PROPOSE_LOST_STORE_H
-#define QVT_SERVER_PROPOSE_LOST_STORE_H
+#ifndef QVT_SERVER_PROPOSE_RECOVERY_LOST_STORE_H
+#define QVT_SERVER_PROPOSE_RECOVERY_LOST_STORE_H
 
 #include "server/propose/draft.h"
 

@@ -1,6 +1,6 @@
 /* Holds steps back and restores records after a shared store has lost data. Private to server/replica. */
-#ifndef QVT_SERVER_REPLICA_RECOVERY_H
-#define QVT_SERVER_REPLICA_RECOVERY_H
+#ifndef QVT_SERVER_REPLICA_RECOVERY_RECOVERY_H
+#define QVT_SERVER_REPLICA_RECOVERY_RECOVERY_H
 
 #include "server/replica/replica.h"
 

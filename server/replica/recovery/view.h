@@ -1,6 +1,6 @@
 /* Keeps the mirror from before a loss of data for finds and lists. Private to server/replica. */
-#ifndef QVT_SERVER_REPLICA_VIEW_H
-#define QVT_SERVER_REPLICA_VIEW_H
+#ifndef QVT_SERVER_REPLICA_RECOVERY_VIEW_H
+#define QVT_SERVER_REPLICA_RECOVERY_VIEW_H
 
 #include "server/replica/replica.h"
 

@@ -1,6 +1,6 @@
 /* The files of this folder, as the build embeds them. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_TEMPLATES_EMBEDDED_H
-#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_TEMPLATES_EMBEDDED_H
+#ifndef QVT_QVTCTL_PROXY_HAPROXY_TEMPLATES_EMBEDDED_H
+#define QVT_QVTCTL_PROXY_HAPROXY_TEMPLATES_EMBEDDED_H
 
 #include <stddef.h>
 #include <stdint.h>

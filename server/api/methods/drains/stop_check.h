@@ -1,6 +1,6 @@
 /* The parts of the stop check that several methods use. */
-#ifndef QVT_SERVER_API_METHODS_STOP_CHECK_H
-#define QVT_SERVER_API_METHODS_STOP_CHECK_H
+#ifndef QVT_SERVER_API_METHODS_DRAINS_STOP_CHECK_H
+#define QVT_SERVER_API_METHODS_DRAINS_STOP_CHECK_H
 
 #include "server/api/api_impl.h"
 #include "server/control/drains/stop_check.h"

@@ -1,6 +1,6 @@
 /* The part of GetHomes that shows load: the load of each silo, the busiest slots and actors, and the last moves. */
-#ifndef QVT_SERVER_API_METHODS_HOME_LOADS_H
-#define QVT_SERVER_API_METHODS_HOME_LOADS_H
+#ifndef QVT_SERVER_API_METHODS_HOMES_HOME_LOADS_H
+#define QVT_SERVER_API_METHODS_HOMES_HOME_LOADS_H
 
 #include "server/mirror/homes/homes.h"
 #include "server/api/read.h"

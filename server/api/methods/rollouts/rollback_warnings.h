@@ -1,7 +1,7 @@
 /* The warnings about the callers that a rollback concerns. Each function appends them to the answer, as texts in
  * `field`. A warning never refuses a request. */
-#ifndef QVT_SERVER_API_METHODS_ROLLBACK_WARNINGS_H
-#define QVT_SERVER_API_METHODS_ROLLBACK_WARNINGS_H
+#ifndef QVT_SERVER_API_METHODS_ROLLOUTS_ROLLBACK_WARNINGS_H
+#define QVT_SERVER_API_METHODS_ROLLOUTS_ROLLBACK_WARNINGS_H
 
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/rollouts/rollout.h"

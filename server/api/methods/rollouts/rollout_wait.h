@@ -1,6 +1,6 @@
 /* What an open rollout waits for. */
-#ifndef QVT_SERVER_API_METHODS_ROLLOUT_WAIT_H
-#define QVT_SERVER_API_METHODS_ROLLOUT_WAIT_H
+#ifndef QVT_SERVER_API_METHODS_ROLLOUTS_ROLLOUT_WAIT_H
+#define QVT_SERVER_API_METHODS_ROLLOUTS_ROLLOUT_WAIT_H
 
 #include "server/mirror/rollouts/rollout.h"
 #include "server/api/encode.h"

@@ -1,6 +1,6 @@
 /* The warnings about rollouts. Each function appends its warnings to the answer, as texts in `field`. */
-#ifndef QVT_SERVER_API_METHODS_ROLLOUT_WARNINGS_H
-#define QVT_SERVER_API_METHODS_ROLLOUT_WARNINGS_H
+#ifndef QVT_SERVER_API_METHODS_ROLLOUTS_ROLLOUT_WARNINGS_H
+#define QVT_SERVER_API_METHODS_ROLLOUTS_ROLLOUT_WARNINGS_H
 
 #include "server/api/encode.h"
 #include "server/control/callers/demand.h"
