@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The long stories of C silos with Compose. They begin with the project of docs/tasks/compose-silos.md.
 
+Backups, Redis and tokens come from the sections "With Compose" of the general pages.
 The caller's own log says which calls were answered. `./dev soak compose` runs the stories on two engines.
 """
 
@@ -19,7 +20,9 @@ from project import PATIENCE_S, ROOT, docker
 from silos_case import PAGE, RELEASE, PageStory, Recipe, page_section
 
 COUNTERS = 100
-REDIS_FILE = manual.block(PAGE, "yaml", "redis-server")
+REDIS_FILE = manual.block(manual.read("tasks/several-trackers.md"), "yaml", "redis-server")
+TOKENS = manual.section(manual.read("tasks/secure.md"), "With Compose", "Which role for whom")
+BACKUP = manual.section(manual.read("tasks/back-up.md"), "With Compose")
 ALL = "docker compose --profile released"
 START = f"docker compose up -d qvtd && {RELEASE} && docker compose up -d"
 
@@ -64,8 +67,8 @@ class Orders(Recipe):
         self.expect_rollback_of_a_wrong_address()
 
     def test_the_callers_token_stops_a_build_with_a_wrong_address(self):
-        self.write("compose.override.yaml", manual.block(PAGE, "yaml", "QVT_AUTH_FILE"))
-        self.follow(page_section("With tokens"))
+        self.write("compose.override.yaml", manual.block(TOKENS, "yaml", "QVT_AUTH_FILE"))
+        self.follow(TOKENS)
         self.succeed(START)
         self.assertIn("TOKEN_MISSING", self.succeed("curl -sS localhost:7080/v1/silos"))
         self.expect_rollback_of_a_wrong_address()
@@ -153,13 +156,13 @@ class Recovery(Recipe):
     def test_an_older_backup_helps_after_the_volume_was_deleted(self):
         self.follow(page_section("3. Start 1.0"))
         self.succeed("./qvtctl policy update --mode backward")
-        self.follow(page_section("Back up the tracker"))
+        self.follow(manual.section(BACKUP, "Back up the tracker", "Restore after a lost volume"))
         self.follow(page_section("4. Release 1.1"))
 
         for loss in (f"docker compose rm --stop --force qvtd && docker volume rm {self.name}_tracker",
                      f"{ALL} down -v && docker compose up -d qvtd && {RELEASE}"):
             self.succeed(loss)
-            self.follow(page_section("Restore after a lost volume"))
+            self.follow(manual.section(BACKUP, "Restore after a lost volume"))
             self.wait_for_new_answers()
             self.repeat_until("./qvtctl services orders | grep current", "1.1.0")
             self.assertNotRegex(self.succeed("./qvtctl status"), "untried|lost its data")

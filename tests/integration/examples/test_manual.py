@@ -241,7 +241,7 @@ class Tasks(Reader):
         page = read("tasks/back-up.md")
         self.follow(section(page, "Save", "Restore"))
         self.succeed("kill %2; wait %2; qvtctl cluster delete default")
-        self.follow(section(page, "Restore"))
+        self.follow(section(page, "Restore", "With Compose"))
 
     def test_the_commands_around_an_upgrade_of_qvt(self):
         """tests/packaging upgrades the packages, and tests/integration/before opens the data of earlier releases."""
