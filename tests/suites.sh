@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2154 # ./dev sets the variables
 
 # The releases that users were promised to keep, the newest first.
-releases=(1068592 9fef7d2 e2b8fc9 59506a1 de8478f ca7bfb4 98141e6 d63d2b7)
+releases=(c986045 1068592 9fef7d2 e2b8fc9 59506a1 de8478f ca7bfb4 98141e6 d63d2b7)
 
 # Most tests of whole programs wait, so several share a core. A test that needs more declares PROCESSORS.
 places=$((jobs * 5 / 2))

@@ -64,7 +64,7 @@ test-slow)
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
 soak)
     # The scenes would build the earlier releases by themselves, but a test waits only three minutes for a program.
-    for release in 1068592 9fef7d2 e2b8fc9; do
+    for release in c986045 1068592 9fef7d2 e2b8fc9; do
         "$root/tests/dotnet/Scenes/build_earlier.sh" "$release" >/dev/null
     done
     run_tests Length=soak

@@ -9,6 +9,8 @@ public sealed class Release060() : EarlierRelease("9fef7d2");
 
 public sealed class Release070() : EarlierRelease("1068592");
 
+public sealed class Release080() : EarlierRelease("c986045");
+
 /// <summary>Builds the tracker and the packages of an earlier release from the repository's history.</summary>
 public abstract class EarlierRelease(string commit) : IAsyncLifetime
 {

@@ -17,6 +17,11 @@ public sealed class EarlierReleaseScenes070(Release070 earlier, ITestOutputHelpe
     : EarlierReleaseScenes(earlier, output),
         IClassFixture<Release070>;
 
+[Trait("Length", "soak"), Collection("alone")]
+public sealed class EarlierReleaseScenes080(Release080 earlier, ITestOutputHelper output)
+    : EarlierReleaseScenes(earlier, output),
+        IClassFixture<Release080>;
+
 /// <summary>
 /// Today's package works with the tracker of an earlier release, and beside silos with the package of that release.
 /// </summary>
