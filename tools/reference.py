@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""Writes docs/reference/libqvt.md, the reference of libqvt, from its public headers: what they say, in their order.
+"""Writes docs/reference/libqvt.md, the reference of libqvt, from its public headers.
+
+Each header becomes a section, and each declaration in it gets a heading.
 
 usage: tools/reference.py [--check | OUT]
 
@@ -10,15 +12,23 @@ and does not say whose it is, is an error with file and line.
 import difflib
 import re
 import sys
-import textwrap
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 OUT = ROOT / "docs/reference/libqvt.md"
-CLIENT = ["life", "actor_type", "homes", "client", "silo", "find", "routes", "capabilities", "watch", "record", "answer", "activity", "mailbox", "init"]
+# The headers in the order of the page, under the subjects of its table of contents.
+SUBJECTS = {
+    "connect, register a silo, find silos and watch changes":
+        ["client", "silo", "find", "routes", "capabilities", "watch", "record", "answer"],
+    "errors, bytes and defaults": ["error", "status", "slice", "init"],
+    "let the library start and stop your silo": ["life", "actor_type"],
+    "the actor runtime": ["homes", "activity", "mailbox"],
+}
 BASE = ["error", "status", "slice"]
-HEADERS = [ROOT / f"client/include/qvt/{name}.h" for name in CLIENT]
-HEADERS += [ROOT / f"common/base/include/qvt/{name}.h" for name in BASE]
+HEADERS = [
+    ROOT / ("common/base" if name in BASE else "client") / f"include/qvt/{name}.h"
+    for names in SUBJECTS.values() for name in names
+]
 WIDTH = 110
 
 INTRO = """# libqvt reference
@@ -26,7 +36,9 @@ INTRO = """# libqvt reference
 `./dev generate` makes this page from the headers; do not edit it. [A silo in C](../actors/silo.md) explains how the parts work together. Include
 `"qvt/qvt.h"` for everything, or `"qvt/qvt.hpp"` for owners in C++17. Link with `pkg-config qvt` or `find_package(qvt)`.
 
-Each text stands above its declaration. These rules hold for every function, unless its text says otherwise:
+{contents}
+
+These rules hold for every function, unless its text says otherwise:
 
 - A function that can fail returns a `qvt_status`, which you must check. 0 is OK. Its results are in the first parameters, and are set only if it returns OK.
 - Texts are UTF-8 and end with NUL. Durations are in milliseconds, or in microseconds if the name ends in `_us`.
@@ -80,6 +92,22 @@ def split(code):
     return found + (["\n".join(current)] if current else [])
 
 
+def break_after_commas(prototype: str) -> str:
+    """Breaks a long prototype into lines, only between its parameters."""
+    first, *parameters = re.split(r"(?<=,) ", prototype)
+    indent = first.index("(") + 1
+    if any(indent + len(parameter) > WIDTH for parameter in parameters):
+        indent = 8
+
+    lines = [first]
+    for parameter in parameters:
+        if len(lines[-1]) + 1 + len(parameter) <= WIDTH:
+            lines[-1] += " " + parameter
+        else:
+            lines.append(" " * indent + parameter)
+    return "\n".join(lines)
+
+
 def clean(text):
     """As a reader wants it: no attributes, no bodies. "" for what is of no concern to him."""
     if re.match(r"#\s*(if|endif|else|undef|include|error)|extern |#define QVT_(API|MUST_CHECK|PRINTF|ACTOR_RETAIN)\b", text):
@@ -96,9 +124,7 @@ def clean(text):
         text = text.split("\n{")[0].removeprefix("static inline ") + ";"
     if "(" in text and "{" not in text:
         text = re.sub(r"\s*\bQVT_PRINTF\([^)]*\)", "", re.sub(r"\bQVT_(API|MUST_CHECK) ", "", text))
-        text = " ".join(text.split())
-        indent = text.index("(") + 1 if text.index("(") < 60 else 8
-        return "\n".join(textwrap.wrap(text, WIDTH, subsequent_indent=" " * indent, break_long_words=False))
+        return break_after_commas(" ".join(text.split()))
     return text
 
 
@@ -173,6 +199,32 @@ def faults(block):
             yield f"{where} {name} does not say who frees *out"
 
 
+def declared_name(declaration: str) -> str:
+    """The name of the macro, function or type."""
+    if declaration.startswith("#define"):
+        return re.match(r"#define (\w+)", declaration).group(1)
+    if "(" in declaration and "{" not in declaration:
+        return NAME.search(declaration).group(1)
+    return re.findall(r"(\w+);", declaration)[-1]
+
+
+def section(declaration: str, text: str) -> list[str]:
+    """The lines for one declaration. The text follows a prototype, but precedes the members of a struct or an enum."""
+    title = declared_name(declaration) + ("()" if is_function(declaration) else "")
+    code = ["```c", declaration, "```", ""]
+    paragraphs = [text, ""] if text else []
+    body = paragraphs + code if "{" in declaration else code + paragraphs
+    return [f"### `{title}`", "", *body]
+
+
+def contents() -> str:
+    rows = ["| subject | headers |", "|---|---|"]
+    for subject, names in SUBJECTS.items():
+        links = ", ".join(f"[`{name}.h`](#qvt{name}h)" for name in names)
+        rows.append(f"| {subject} | {links} |")
+    return "\n".join(rows)
+
+
 def chapter(path):
     about, found = blocks(path)
     name = "qvt/" + path.name
@@ -186,14 +238,18 @@ def chapter(path):
             if block.comment and not block.code:
                 out += [prose(block.comment), ""]
             continue
-        if text := GENERAL_SENTENCE.sub("", prose(block.comment)).strip():
-            out += [text, ""]
-        out += ["```c", *block.declarations, "```", ""]
+        text = GENERAL_SENTENCE.sub("", prose(block.comment)).strip()
+        first, *others = block.declarations
+        out += section(first, text)
+        # Declarations that share a comment refer to the first of them.
+        owner = declared_name(first)
+        for declaration in others:
+            out += section(declaration, f"See [`{owner}`](#{owner.lower()})." if text else "")
     return "\n".join(out), wrong
 
 
 def main():
-    text, wrong = INTRO, []
+    text, wrong = INTRO.format(contents=contents()), []
     for path in HEADERS:
         body, more = chapter(path)
         text += body.rstrip() + "\n\n"
