@@ -34,6 +34,12 @@ if(TARGET qvt_shared)
     install(FILES QvtSilo.cmake QvtSiloCheck.cmake DESTINATION "${CMAKE_INSTALL_LIBDIR}/cmake/qvt")
     # For the project around this one.
     include(QvtSilo.cmake)
+
+    # For programs that link libqvt without installing it. pkg-config needs a backslash before each space in a path.
+    string(REPLACE " " "\\ " build_libdir "${CMAKE_LIBRARY_OUTPUT_DIRECTORY}")
+    string(REPLACE " " "\\ " build_sourcedir "${PROJECT_SOURCE_DIR}")
+    configure_file(qvt-build.pc.in qvt-build.pc @ONLY)
+    file(GENERATE OUTPUT "${CMAKE_LIBRARY_OUTPUT_DIRECTORY}/pkgconfig/qvt.pc" INPUT "${CMAKE_CURRENT_BINARY_DIR}/qvt-build.pc")
 endif()
 
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/proto" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt" FILES_MATCHING PATTERN "*.proto"
