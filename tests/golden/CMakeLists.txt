@@ -82,5 +82,6 @@ qvt_script_test(generated_by_qvt COMMAND tests/golden/generated.sh own ${plugin}
 qvt_script_test(generated_by_others COMMAND tests/golden/generated.sh all ${plugin} LABELS generated long computing MAY_SKIP)
 qvt_script_test(generated_chart_files COMMAND tools/chart_files.sh --check LABELS generated)
 qvt_script_test(generated_libqvt_reference COMMAND ${QVT_PYTHON} tools/reference.py --check LABELS generated)
+qvt_script_test(libqvt_reference_layout COMMAND ${QVT_PYTHON} tests/golden/libqvt_reference.py LABELS generated)
 qvt_script_test(generated_qvtctl_reference COMMAND ${QVT_PYTHON} tools/qvtctl_reference.py --check "$<TARGET_FILE:qvtctl>"
     NEEDS qvtctl LABELS generated)

@@ -114,7 +114,8 @@ class FreshMachine(manual.Reader):
         else:
             self.fail(f"./dev run has ended:\n{''.join(lines[-100:])}")
 
-        self.follow(manual.section(manual.read("../README.md"), "Register and find with curl", "Let an old version go"))
+        self.follow(manual.section(manual.read("../README.md"), "Register and find with curl", "A silo in C"))
+        self.assertIn('"silos":[{"siloId":"orders-1"', self.output())
         tracker.kill()
         # The output ends only when no process has it open any more.
         tracker.communicate(timeout=60)

@@ -85,9 +85,9 @@ class Reader(harness.TestCase):
         self.bash.communicate()
 
     def link_repository(self):
-        """Lets `cc` find the headers, the examples and the library of this build, as at the top of the repository."""
+        """Lets `cc` find the examples and the library of this build, as at the top of the repository."""
         Path(self.folder, "build/release").symlink_to(harness.BIN_DIR.parent)
-        for name in ("client", "common", "docs", "examples"):
+        for name in ("docs", "examples"):
             Path(self.folder, name).symlink_to(harness.ROOT / name)
         if sanitizers := os.environ.get("QVT_SANITIZE"):
             self.succeed(f'cc() {{ command cc -fsanitize={sanitizers} "$@"; }}')

@@ -7,7 +7,6 @@ from manual.pages import DOCS, Document, plain_text
 from markdown_it.token import Token
 
 TROUBLESHOOTING = DOCS / "troubleshooting.md"
-UPGRADE_NOTES = DOCS / "tasks/upgrade-qvt.md"  # most of its sections apply to only one upgrade
 SYMPTOM_WORDS = Path(__file__).with_name("symptom_words.txt")
 TASK_WORDS = Path(__file__).with_name("task_words.txt")
 HEADING_TOKENS = 3  # its start, its text and its end
@@ -17,7 +16,7 @@ def kind_of(path: Path) -> str:
     """theme/ranking.js has a weight for each kind."""
     if path == TROUBLESHOOTING:
         return "symptom"
-    if path.parent == DOCS / "tasks" and path != UPGRADE_NOTES:
+    if path.parent == DOCS / "tasks":
         return "task"
     if DOCS not in path.parents or DOCS / "internals" in path.parents:
         return "internal"

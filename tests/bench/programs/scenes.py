@@ -1,4 +1,4 @@
-"""The releases of the bench. docs/reference/performance.md describes each fault."""
+"""The releases of the bench. docs/reference/performance-guard.md describes each fault."""
 
 from dataclasses import dataclass
 

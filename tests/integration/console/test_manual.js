@@ -112,8 +112,8 @@ const SCENES = {
     const parts = page.locator('.pages > ul > li > details');
     assert.deepEqual(await parts.locator('> summary').allTextContents(), index.match(/(?<=^## ).*/gm));
 
-    const shown = (await parts.first().innerHTML()).match(/start\/[\w-]+/g);
-    assert.deepEqual(shown, index.match(/start\/[\w-]+/g));
+    const shown = (await parts.first().innerHTML()).match(/[\w-]+\/[\w-]+(?=\.html)/g);
+    assert.deepEqual(shown, index.match(/(?<=^\d+\. .*\]\()[\w-]+\/[\w-]+(?=\.md)/gm));
     await screenshot(page, 'index');
   },
 
@@ -150,7 +150,7 @@ const SCENES = {
     await page.goto('/how/guard.html#at-100-');
     assert.equal(await page.locator(':target').textContent(), 'At 100 %');
 
-    await page.goto('/tasks/upgrade-qvt.html#upgrade-the-orleans-package');
+    await page.goto('/reference/earlier-releases.html#upgrade-the-orleans-package');
     await see(page.locator('ol > li > pre'), 'RolloutMovesByType');
     await screenshot(page, 'list');
   },

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Runs the commands of the README and of the manual. tests/README.md says which tests run the other pages."""
 
+import json
 import os
 import re
 import shlex
@@ -49,14 +50,25 @@ class Tours(Reader):
 
     def test_the_readme_with_curl_and_a_silo_in_c(self):
         """tests/docker/test_single.py runs the commands for Compose."""
-        page = section(read("../README.md"), "Register and find with curl", "Docker Compose")
-        Path(self.folder, "cart.c").write_text(block(page, "c", "main"))
+        page = read("../README.md")
+        with_curl = section(page, "Register and find with curl", "A silo in C")
+        in_c = section(page, "A silo in C", "Clean up")
+        Path(self.folder, "cart.c").write_text(block(in_c, "c", "main"))
         self.link_repository()
-        self.succeed("qvtd --cache-ttl 100ms 2>qvtd.log &")
+        self.succeed("qvtd 2>qvtd.log &")
         self.repeat_until("qvtctl status")
-        self.follow(page)
-        self.succeed("kill $! && wait $!")
-        self.assertIn("DEAD", self.succeed("qvtctl silo get cart-1"))
+
+        self.follow(with_curl)
+        find = list(commands(with_curl))[-1][0]
+        answer, shown = json.loads(self.succeed(find)), json.loads(block(with_curl, "json", "silos"))
+        del answer["position"], answer["dropped"], answer["silos"][0]["incarnation"]
+        self.assertEqual(shown, answer)
+
+        self.follow(in_c)
+        self.repeat_until("qvtctl find CartActor | tr -d 0-9", re.sub(r"\d", "", block(in_c, "text", "cart-1")))
+
+        self.follow(section(page, "Clean up", "Docker Compose"))
+        self.assertNotIn("critical", self.succeed("qvtctl status"))
 
     def test_the_five_operations(self):
         self.link_repository()
@@ -176,6 +188,10 @@ class Tasks(Reader):
     def test_register_and_find_with_curl(self):
         self.follow(read("start/curl.md"))
         self.assertIn("DEAD", self.succeed("qvtctl silo get invoices-1"))
+
+    def test_let_an_old_version_go(self):
+        self.follow(read("start/old-version.md"))
+        self.assertNotIn("critical", self.succeed("qvtctl status"))
 
     def test_a_silo_over_http(self):
         self.follow(section(read("reference/languages.md"), "HTTP and JSON", "What a silo must do"))
