@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "server/record/silo_view.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -56,7 +57,8 @@ static void check_replacement(struct auto_rollout_judge *judge, const rollout_me
 {
     judge->replaced++;
     if (state_of(before) == ROLLOUT_STATE_PAUSED || release_parse_minor(before->target_version) == FIX_MINOR) {
-        BROKEN(judge, "the rollout to %s is replaced in state %d", before->target_version, (int)before->state);
+        BROKEN(judge, "the rollout to %s is replaced in state %s", before->target_version,
+               name_of_rollout_state((int)before->state));
     }
 }
 

@@ -14,31 +14,30 @@
 struct world;
 struct tracker;
 
-/* The methods. The order matters to call_is_write, upgrade_request_handles and store_state_init. Traces print these
- * values as numbers. */
+/* The methods. The order matters to call_is_write, upgrade_request_handles and store_state_init. */
 enum call_kind {
-    CALL_REGISTER = 0,
-    CALL_VERSIONS = 1,
-    CALL_UPDATE = 2,
-    CALL_UNREGISTER = 3,
-    CALL_HEARTBEAT = 4,
-    CALL_SET_POLICY = 5,
-    CALL_DELETE_POLICY = 6,
-    CALL_DELETE_CLUSTER = 7,
-    CALL_END_MOVES = 8,
-    CALL_MOVE_ACTOR = 9,
-    CALL_START_ROLLOUT = 10,
-    CALL_CONTROL_ROLLOUT = 11,
-    CALL_CONTROL_BUILD = 12,
-    CALL_DRAIN = 13,
-    CALL_CANCEL_DRAIN = 14,
-    CALL_GET_SILO = 15,
-    CALL_GET_POLICY = 16,
-    CALL_FIND = 17,
-    CALL_CHECK_STOP = 18,
-    CALL_LIST_VERSIONS = 19,
-    CALL_LIST_SERVICES = 20,
-    CALL_CHECK_READY = 21
+    CALL_REGISTER,
+    CALL_VERSIONS,
+    CALL_UPDATE,
+    CALL_UNREGISTER,
+    CALL_HEARTBEAT,
+    CALL_SET_POLICY,
+    CALL_DELETE_POLICY,
+    CALL_DELETE_CLUSTER,
+    CALL_END_MOVES,
+    CALL_MOVE_ACTOR,
+    CALL_START_ROLLOUT,
+    CALL_CONTROL_ROLLOUT,
+    CALL_CONTROL_BUILD,
+    CALL_DRAIN,
+    CALL_CANCEL_DRAIN,
+    CALL_GET_SILO,
+    CALL_GET_POLICY,
+    CALL_FIND,
+    CALL_CHECK_STOP,
+    CALL_LIST_VERSIONS,
+    CALL_LIST_SERVICES,
+    CALL_CHECK_READY
 };
 
 #define ACTOR_CALL_BUCKETS 10u

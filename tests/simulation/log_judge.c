@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "server/record/silo_view.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -181,8 +182,8 @@ static void check_silo_transition(struct log_judge *judge, const struct change *
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
 
-    world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %d", (int)silo.id.len, (const char *)silo.id.data,
-                silo.incarnation, silo.status);
+    world_trace(judge->world, "  %.*s incarnation %" PRIu64 " status %s", (int)silo.id.len, (const char *)silo.id.data,
+                silo.incarnation, name_of_silo_status((int)silo.status));
     if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
         check_expiry_time(judge, &silo);
     }
@@ -194,9 +195,9 @@ static void check_silo_transition(struct log_judge *judge, const struct change *
     status = silo_view_parse(&old, before);
     QVT_ASSERT(status == QVT_OK);
     if (silo.incarnation < old.incarnation || (silo.incarnation == old.incarnation && silo.status < old.status)) {
-        BROKEN(judge, "silo %.*s goes back: incarnation %" PRIu64 " status %d to %" PRIu64 " status %d",
-               (int)silo.id.len, (const char *)silo.id.data, old.incarnation, old.status, silo.incarnation,
-               silo.status);
+        BROKEN(judge, "silo %.*s goes back: incarnation %" PRIu64 " status %s to %" PRIu64 " status %s",
+               (int)silo.id.len, (const char *)silo.id.data, old.incarnation, name_of_silo_status((int)old.status),
+               silo.incarnation, name_of_silo_status((int)silo.status));
     }
 
     bool same = qvt_slice_equal(silo.instance_id, old.instance_id);
@@ -232,9 +233,9 @@ void log_judge_check_change(struct log_judge *judge, const struct change *change
 {
     judge->changes++;
     judge->appended_us = judge->world->timeline.now_us;
-    world_trace(judge->world, "revision %" PRIu64 " of %.4s event %u puts %zu request %.*s", change->position.revision,
-                change->position.store_id, change->event, change->put_count, (int)change->request_id.len,
-                (const char *)change->request_id.data);
+    world_trace(judge->world, "revision %" PRIu64 " of %.4s event %s puts %zu request %.*s", change->position.revision,
+                change->position.store_id, name_of_change_event((int)change->event), change->put_count,
+                (int)change->request_id.len, (const char *)change->request_id.data);
 
     check_and_extend_log(judge, change);
     check_applied_once(judge, change);

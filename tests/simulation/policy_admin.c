@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_TIMEOUT_US = 900000, RETRY_FOR_US = 5000000 };
@@ -42,7 +43,10 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
     struct policy_admin *admin = data;
     unsigned record = args->key[0] == '\0' ? 0 : 1;
     admin->call = NULL;
-    world_trace(admin->world, "admin %d: %s %s", args->kind, qvt_status_text(reply->status), reply->reason);
+
+    char name[CALL_NAME_MAX];
+    world_trace(admin->world, "admin %s: %s %s", name_of_call(args, name), qvt_status_text(reply->status),
+                reply->reason);
 
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
     if (unknown && now(admin) < admin->gives_up_us) {

@@ -1,5 +1,6 @@
 #include "tests/simulation/release_judge.h"
 
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -175,8 +176,9 @@ void release_judge_check_end(struct release_judge *judge)
     const struct release *release = &judge->world->release;
     const rollout_message *rollout = release_find_last_rollout(release);
     if (!release_operator_is_done(&release->releaser) && !release->is_unguarded) {
-        BROKEN(judge, "the release does not end: step %u, state %d, %u old and %u new pods of %u",
-               rollout == NULL ? 0 : rollout->step, rollout == NULL ? 0 : (int)rollout->state,
+        BROKEN(judge, "the release does not end: step %u, state %s, %u old and %u new pods of %u",
+               rollout == NULL ? 0 : rollout->step,
+               rollout == NULL ? "none" : name_of_rollout_state((int)rollout->state),
                deployment_count_running(&release->deployment, OLD_MINOR),
                deployment_count_running(&release->deployment, NEW_MINOR),
                deployment_count_all_running(&release->deployment));

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/record/silo_view.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
@@ -21,7 +22,9 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
 {
     struct release_operator *releaser = data;
     releaser->call = NULL;
-    world_trace(releaser->world, "releaser %d of %s, action %d: %s %s", args->kind, args->key, args->action,
+
+    char name[CALL_NAME_MAX];
+    world_trace(releaser->world, "releaser %s of %s: %s %s", name_of_call(args, name), args->key,
                 qvt_status_text(reply->status), reply->reason);
 }
 

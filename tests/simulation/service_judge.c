@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "server/record/silo_claim.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -73,8 +74,8 @@ static void check_start(struct service_judge *judge, const struct team *team, co
     case_of(judge, team)->follows_good[build] = is_busiest_other_build_good(team, build);
     if (rollout->step != 0 ||
         (rollout->automatic && team_build_standing(team_find_service(team), build) == STANDING_REJECTED)) {
-        BROKEN(judge, "a rollout starts in step %u for build %c of %s, which has the standing %d", rollout->step,
-               'a' + build, team->service, (int)team_build_standing(team_find_service(team), build));
+        BROKEN(judge, "a rollout starts in step %u for build %c of %s, which has the standing %s", rollout->step,
+               'a' + build, team->service, name_of_standing((int)team_build_standing(team_find_service(team), build)));
     }
 }
 
@@ -201,8 +202,8 @@ static void check_standings(struct service_judge *judge, const struct change *ch
         const build_message *record = service->builds[i];
         const unsigned build = build_number_of(record->build_id);
         const enum proto_standing standing = (enum proto_standing)record->standing;
-        world_trace(judge->world, "  %s: build %c, standing %d, %u silos of %u, %u slots", service->name, 'a' + build,
-                    (int)standing, record->silos, service->size, record->slots);
+        world_trace(judge->world, "  %s: build %c, standing %s, %u silos of %u, %u slots", service->name, 'a' + build,
+                    name_of_standing((int)standing), record->silos, service->size, record->slots);
 
         judge->rejected +=
             standing == STANDING_REJECTED && team_build_standing(team_find_service(team), build) != standing;
@@ -555,8 +556,8 @@ void service_judge_check_end(struct service_judge *judge, const struct team *tea
     const rollout_message *rollout = team_find_open_rollout(team);
     const unsigned build = team->deployment.minor;
     if (!team_is_done(team)) {
-        BROKEN(judge, "the release of build %c of %s does not end: standing %d, %u of %u pods, step %d", 'a' + build,
-               team->service, (int)team_build_standing(team_find_service(team), build),
+        BROKEN(judge, "the release of build %c of %s does not end: standing %s, %u of %u pods, step %d", 'a' + build,
+               team->service, name_of_standing((int)team_build_standing(team_find_service(team), build)),
                deployment_count_running(&team->deployment, build), deployment_count_all_running(&team->deployment),
                rollout == NULL ? -1 : (int)rollout->step);
     }

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "server/mirror/drains/drain.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_TIMEOUT_US = 700000, RETRY_FOR_US = 6000000 };
@@ -117,7 +118,10 @@ static void on_write_reply(void *data, const struct call_args *args, const struc
 {
     struct silo *silo = data;
     silo->call = NULL;
-    world_trace(silo->world, "silo %s %d: %s %s", silo->id, args->kind, qvt_status_text(reply->status), reply->reason);
+
+    char name[CALL_NAME_MAX];
+    world_trace(silo->world, "silo %s %s: %s %s", silo->id, name_of_call(args, name), qvt_status_text(reply->status),
+                reply->reason);
     if (reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED) {
         if (now(silo) < silo->gives_up_us) {
             switch_tracker(silo);

@@ -10,6 +10,7 @@
 
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/record/silo_view.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/upgrade_request.h"
 #include "tests/simulation/world.h"
 
@@ -158,7 +159,9 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
 {
     struct team *team = data;
     team->call = NULL;
-    world_trace(team->world, "team of %s %d, action %d: %s %s", args->key, args->kind, args->action,
+
+    char name[CALL_NAME_MAX];
+    world_trace(team->world, "team of %s %s: %s %s", args->key, name_of_call(args, name),
                 qvt_status_text(reply->status), reply->reason);
 }
 
@@ -214,8 +217,13 @@ static void send_random_build_command(struct team *team)
 
 void team_deploy(struct team *team, unsigned build)
 {
-    world_trace(team->world, "%s deploys build %c, which fails from step %d on", team->service, 'a' + build,
-                (int)team->flawed_steps[build]);
+    if (team->flawed_steps[build] == TEAM_NEVER) {
+        world_trace(team->world, "%s deploys build %c, which fails no calls", team->service, 'a' + build);
+    } else {
+        world_trace(team->world, "%s deploys build %c, which fails from step %u on", team->service, 'a' + build,
+                    team->flawed_steps[build]);
+    }
+
     if (build != team->deployment.minor) {
         const bool is_undo = build + 1 < team->builds || build < team->deployment.minor ||
                              team_build_standing(team_find_service(team), build) == STANDING_PROVEN;

@@ -13,6 +13,7 @@
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout.h"
 #include "server/record/silo_view.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -148,8 +149,9 @@ static void check_rollout_transition(struct upgrade_judge *judge, const struct c
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
         (!was_open && !admits && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK &&
          change->event != CHANGE_EVENT_BUILD_REJECTED)) {
-        BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
-               before->step, (int)before->state, after->step, (int)after->state);
+        BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %s, to step %u, state %s", before->number,
+               before->step, name_of_rollout_state((int)before->state), after->step,
+               name_of_rollout_state((int)after->state));
     }
 
     if (rollout_is_open((enum proto_rollout_state)after->state) && reached_share(after) < reached_share(before)) {
@@ -171,8 +173,8 @@ static void check_rollout(struct upgrade_judge *judge, const struct change *chan
     struct image *old = store_model_find_record(&judge->world->store, RECORD_KIND_ROLLOUT, image_key(image));
     Quark__Version__V1__Rollout *after = read_rollout(image);
     int64_t *began_us = &judge->step_began_us[after->number % UPGRADE_JUDGE_ROLLOUTS];
-    world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %d", after->number, after->target_version,
-                after->step, (int)after->state);
+    world_trace(judge->world, "  rollout %" PRIu64 " to %s: step %u, state %s", after->number, after->target_version,
+                after->step, name_of_rollout_state((int)after->state));
 
     if (old == NULL) {
         check_rollout_number(judge, after->number);
@@ -256,8 +258,8 @@ static void note_and_check_type_state(struct upgrade_judge *judge, const struct 
                                     state->basis_points, ""};
     (void)snprintf(noted->target, sizeof noted->target, "%s", state->target_version);
 
-    world_trace(judge->world, "  %s: current %s, target %s with %u, size %u", state->actor_type, state->current_version,
-                state->target_version, state->basis_points, state->size);
+    world_trace(judge->world, "  %s: current %s, target %s with %u basis points, size %u", state->actor_type,
+                state->current_version, state->target_version, state->basis_points, state->size);
     if (falls && !change_restores_records(change) && judge->silo_put_us < now(judge)) {
         check_share_decrease(judge, change, state);
     }

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "quark/version/v1/version_tracker.fields.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_TIMEOUT_US = 900000, RETRY_FOR_US = 5000000 };
@@ -24,7 +26,9 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
     struct upgrade_operator *upgrader = data;
     struct world *world = upgrader->world;
     upgrader->call = NULL;
-    world_trace(world, "operator %d of %s: %s %s", args->kind, args->key, qvt_status_text(reply->status),
+
+    char name[CALL_NAME_MAX];
+    world_trace(world, "operator %s of %s: %s %s", name_of_call(args, name), args->key, qvt_status_text(reply->status),
                 reply->reason);
 
     bool unknown = reply->status == QVT_UNAVAILABLE || reply->status == QVT_DEADLINE_EXCEEDED;
@@ -44,8 +48,8 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
 
 static void choose_rollout_command(struct upgrade_operator *upgrader)
 {
-    /* In RolloutAction, 1 is PAUSE, 2 is RESUME, 3 is ADVANCE and 4 is ROLL_BACK. */
-    static const int ACTIONS[] = {1, 2, 2, 3, 3, 4};
+    static const int ACTIONS[] = {ROLLOUT_ACTION_PAUSE,   ROLLOUT_ACTION_RESUME,  ROLLOUT_ACTION_RESUME,
+                                  ROLLOUT_ACTION_ADVANCE, ROLLOUT_ACTION_ADVANCE, ROLLOUT_ACTION_ROLL_BACK};
 
     struct world *world = upgrader->world;
     struct call_args *args = &upgrader->args;

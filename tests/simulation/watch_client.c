@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
+#include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
 
 enum { WINDOW = 6 };
@@ -166,7 +167,7 @@ static void connect_to_tracker(struct event *event)
         watcher_acknowledge(watch->watcher, &watch->position);
         watch->acknowledged = watch->position;
     }
-    world_trace(world, "watch %s on %s from %" PRIu64, watch->name, tracker->name, watch->position.revision);
+    world_trace(world, "watch %s on %s from revision %" PRIu64, watch->name, tracker->name, watch->position.revision);
 }
 
 /* If the client acts as a cache and has applied new changes, sends its position to the tracker. */
@@ -286,7 +287,7 @@ static void apply_position(struct watch_client *watch, const Quark__Version__V1_
 
 static void apply_response(struct watch_client *watch, const Quark__Version__V1__WatchResponse *response)
 {
-    world_trace(watch->world, "watch %s gets %d", watch->name, (int)response->event_case);
+    world_trace(watch->world, "watch %s gets %s", watch->name, name_of_watch_event(response));
     switch (response->event_case) {
     case QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET:
         memcpy(watch->store_id, read_position(response->reset->position).store_id, sizeof watch->store_id);
