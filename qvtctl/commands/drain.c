@@ -144,32 +144,33 @@ static bool has_ended(drain_phase phase)
     return phase >= QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY;
 }
 
-static void show_drain_changes(const struct session *session, struct awaited_drain *awaited, const drain_message *drain)
+static void show_drain_changes(const struct session *session, struct awaited_drain *awaited_drain,
+                               const drain_message *drain)
 {
     struct text_table line = TABLE_INIT(1);
     char room[12];
     const bool waits = drain->waits_for[0] != '\0';
     const char *phase = show_enum(&quark__version__v1__drain_phase__descriptor, (int)drain->phase, room);
     if (session->settings->json ||
-        (drain->phase == awaited->phase && drain->queue_position == awaited->queue_position &&
-         drain->actors == awaited->actors && waits == awaited->waits)) {
+        (drain->phase == awaited_drain->phase && drain->queue_position == awaited_drain->queue_position &&
+         drain->actors == awaited_drain->actors && waits == awaited_drain->waits)) {
         return;
     }
 
-    awaited->phase = drain->phase;
-    awaited->queue_position = drain->queue_position;
-    awaited->actors = drain->actors;
-    awaited->waits = waits;
+    awaited_drain->phase = drain->phase;
+    awaited_drain->queue_position = drain->queue_position;
+    awaited_drain->actors = drain->actors;
+    awaited_drain->waits = waits;
 
     if (drain->queue_position > 0) {
-        table_add_format(&line, "%s%s: number %u in the queue, waits for %s", awaited->prefix, phase,
+        table_add_format(&line, "%s%s: number %u in the queue, waits for %s", awaited_drain->prefix, phase,
                          (unsigned)drain->queue_position, drain->waits_for);
     } else if (waits) {
-        table_add_format(&line, "%s%s: waits for %s", awaited->prefix, phase, drain->waits_for);
+        table_add_format(&line, "%s%s: waits for %s", awaited_drain->prefix, phase, drain->waits_for);
     } else if (!has_ended(drain->phase) && drain->actors > 0) {
-        table_add_format(&line, "%s%s: %u actors left", awaited->prefix, phase, (unsigned)drain->actors);
+        table_add_format(&line, "%s%s: %u actors left", awaited_drain->prefix, phase, (unsigned)drain->actors);
     } else {
-        table_add_format(&line, "%s%s", awaited->prefix, phase);
+        table_add_format(&line, "%s%s", awaited_drain->prefix, phase);
     }
 
     table_print(&line, stdout);
@@ -177,59 +178,62 @@ static void show_drain_changes(const struct session *session, struct awaited_dra
 }
 
 /* Returns the exit code for a drain that has ended, and reports why if the silo is not empty. */
-static enum exit_code end_of(const struct awaited_drain *awaited, const drain_message *drain)
+static enum exit_code end_of(const struct awaited_drain *awaited_drain, const drain_message *drain)
 {
     drain_phase phase = drain != NULL ? drain->phase : QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED;
-    if (awaited->was_gone) {
+    if (awaited_drain->was_gone) {
         bool has_died = (int)phase == DRAIN_PHASE_LOST;
-        report_notice("%snothing to do: the silo %s", awaited->prefix,
+        report_notice("%snothing to do: the silo %s", awaited_drain->prefix,
                       has_died ? "died before it was empty" : "is DEAD already");
         return EXIT_DONE;
     }
 
     switch ((enum proto_drain_phase)phase) {
-    case DRAIN_PHASE_EMPTY: closed_calls_report(drain->closed_grpc_calls, "silo", awaited->silo_id); return EXIT_DONE;
+    case DRAIN_PHASE_EMPTY:
+        closed_calls_report(drain->closed_grpc_calls, "silo", awaited_drain->silo_id);
+        return EXIT_DONE;
     case DRAIN_PHASE_TIMED_OUT:
         return report(EXIT_REFUSED,
                       "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with %s. If its "
                       "actors have homes, it still serves their slots",
-                      awaited->prefix, OWN_ADVICE("drain cancel", .arguments = {qvt_slice_text(awaited->silo_id)}));
-    case DRAIN_PHASE_LOST: return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited->prefix);
-    case DRAIN_PHASE_CANCELLED: return report(EXIT_REFUSED, "%ssomebody cancelled the drain", awaited->prefix);
-    default: return report(EXIT_REFUSED, "%sthe tracker has lost the drain", awaited->prefix);
+                      awaited_drain->prefix,
+                      OWN_ADVICE("drain cancel", .arguments = {qvt_slice_text(awaited_drain->silo_id)}));
+    case DRAIN_PHASE_LOST: return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited_drain->prefix);
+    case DRAIN_PHASE_CANCELLED: return report(EXIT_REFUSED, "%ssomebody cancelled the drain", awaited_drain->prefix);
+    default: return report(EXIT_REFUSED, "%sthe tracker has lost the drain", awaited_drain->prefix);
     }
 }
 
 /* Returns EXIT_DONE even if the drain goes on. */
-static enum exit_code poll_drain(struct session *session, struct awaited_drain *awaited)
+static enum exit_code poll_drain(struct session *session, struct awaited_drain *awaited_drain)
 {
     const struct rpc *rpc = &command_drain_status.rpc;
     arena_reset(&session->memory);
     Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, rpc);
-    request->silo_id = awaited->silo_id;
+    request->silo_id = awaited_drain->silo_id;
     const Quark__Version__V1__GetDrainResponse *answer = ask_tracker(session, rpc, &request->base);
     if (answer == NULL) {
-        awaited->is_over = true;
+        awaited_drain->is_over = true;
         return ask_report(session);
     }
 
     const drain_message *drain = answer->drain;
-    awaited->is_over = awaited->was_gone || drain == NULL || has_ended(drain->phase);
-    if (drain != NULL && !awaited->was_gone) {
-        show_drain_changes(session, awaited, drain);
+    awaited_drain->is_over = awaited_drain->was_gone || drain == NULL || has_ended(drain->phase);
+    if (drain != NULL && !awaited_drain->was_gone) {
+        show_drain_changes(session, awaited_drain, drain);
     }
-    if (awaited->is_over && session->settings->json) {
+    if (awaited_drain->is_over && session->settings->json) {
         (void)ask_show(session, rpc, answer);
     }
 
-    if (!awaited->is_over) {
+    if (!awaited_drain->is_over) {
         return EXIT_DONE;
     }
-    return end_of(awaited, drain);
+    return end_of(awaited_drain, drain);
 }
 
 /* A drain that fails does not end the wait for the others, but a tracker that stays unreachable does. */
-static enum exit_code wait_for_ends(struct session *session, struct awaited_drain *all, size_t count)
+static enum exit_code wait_for_ends(struct session *session, struct awaited_drain *drains, size_t count)
 {
     const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
     enum exit_code result = EXIT_DONE;
@@ -239,27 +243,27 @@ static enum exit_code wait_for_ends(struct session *session, struct awaited_drai
         waits = false;
         (void)nanosleep(&pause, NULL);
         for (size_t i = 0; i < count; i++) {
-            if (all[i].is_over) {
+            if (drains[i].is_over) {
                 continue;
             }
 
-            enum exit_code code = poll_drain(session, &all[i]);
+            enum exit_code code = poll_drain(session, &drains[i]);
             if (code == EXIT_UNREACHABLE) {
                 return code;
             }
             if (result == EXIT_DONE) {
                 result = code;
             }
-            waits = waits || !all[i].is_over;
+            waits = waits || !drains[i].is_over;
         }
     }
     return result;
 }
 
 /* Reports why the tracker has refused the drain. If it is BLOCKED, this also shows who would miss the silo. */
-static enum exit_code report_refusal(struct session *session, struct awaited_drain *awaited)
+static enum exit_code report_refusal(struct session *session, struct awaited_drain *awaited_drain)
 {
-    const struct selection one = {.silo_ids = &awaited->silo_id, .count = 1};
+    const struct selection one = {.silo_ids = &awaited_drain->silo_id, .count = 1};
     bool is_blocked = session->error.reason != NULL && strcmp(session->error.reason, "BLOCKED") == 0;
     enum exit_code code = ask_report(session);
 
@@ -272,10 +276,11 @@ static enum exit_code report_refusal(struct session *session, struct awaited_dra
     return is_blocked ? EXIT_BLOCKED : code;
 }
 
-static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited_drain *awaited)
+static enum exit_code begin_drain(struct session *session, const struct options *options,
+                                  struct awaited_drain *awaited_drain)
 {
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &rpc_drain_silo);
-    request->silo_id = awaited->silo_id;
+    request->silo_id = awaited_drain->silo_id;
     request->careful = !options->end_pins;
     request->pins = (Quark__Version__V1__DrainPins)(options->end_pins ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED);
     request->force = options->force;
@@ -286,16 +291,16 @@ static enum exit_code begin_drain(struct session *session, const struct options 
 
     const Quark__Version__V1__DrainSiloResponse *begun = ask_tracker(session, &rpc_drain_silo, &request->base);
     if (begun == NULL) {
-        awaited->was_gone = ask_found_silo_dead(&session->error);
-        if (awaited->was_gone) {
+        awaited_drain->was_gone = ask_found_silo_dead(&session->error);
+        if (awaited_drain->was_gone) {
             return EXIT_DONE;
         }
-        return report_refusal(session, awaited);
+        return report_refusal(session, awaited_drain);
     }
 
     report_warnings(begun->warnings, begun->n_warnings);
     if (begun->drain != NULL) {
-        show_drain_changes(session, awaited, begun->drain);
+        show_drain_changes(session, awaited_drain, begun->drain);
     }
     return EXIT_DONE;
 }
@@ -323,7 +328,7 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
                                      const struct selection *selection)
 {
     const struct options *options = invocation->options;
-    struct awaited_drain *all = command_alloc(invocation->memory, selection->count * sizeof *all);
+    struct awaited_drain *drains = command_alloc(invocation->memory, selection->count * sizeof *drains);
     if (selection->count > 1 && !options->force && !options->end_pins) {
         EXIT_TRY(check_together(session, selection));
     }
@@ -332,14 +337,15 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
         size_t size = strlen(selection->silo_ids[i]) + sizeof ": ";
         char *prefix = command_alloc(invocation->memory, size);
         (void)snprintf(prefix, size, "%s: ", selection->silo_ids[i]);
-        all[i] = (struct awaited_drain){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
-        EXIT_TRY(begin_drain(session, options, &all[i]));
+        drains[i] =
+            (struct awaited_drain){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
+        EXIT_TRY(begin_drain(session, options, &drains[i]));
     }
 
     if (!options->wait) {
         return EXIT_DONE;
     }
-    return wait_for_ends(session, all, selection->count);
+    return wait_for_ends(session, drains, selection->count);
 }
 
 static enum exit_code drain(const struct invocation *invocation)

@@ -237,7 +237,7 @@ static enum exit_code read_command_line(struct router_options *router, const str
     const struct placement_request request = {.actor_type = qvt_slice_text(find->actor_type),
                                               .version = qvt_slice_text(find->version),
                                               .range = qvt_slice_text(find->range)};
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     qvt_error error;
 
     router->config = options->config;
@@ -247,7 +247,7 @@ static enum exit_code read_command_line(struct router_options *router, const str
     if (fault != NULL) {
         return report(EXIT_USAGE, "%s", fault);
     }
-    if (placement_request_read(&asked, &request, &rules, NULL, &error) != QVT_OK) {
+    if (placement_request_read(&parsed_query, &request, &rules, NULL, &error) != QVT_OK) {
         return report(EXIT_USAGE, "%s", error.message);
     }
     if (!is_name(router->config.backend, ":")) {

@@ -239,8 +239,8 @@ struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_
     const struct type_table *table = routes->table;
     const qvt_position *position = &routes->answer.position;
     struct known_routes *known = known_routes_new((size_t)table->count + earlier->count);
-    struct parsed_query asked;
-    QVT_ASSERT(found_read_query(&asked, table, request, NULL) == QVT_OK);
+    struct parsed_query parsed_query;
+    QVT_ASSERT(found_silos_read_query(&parsed_query, table, request, NULL) == QVT_OK);
 
     known->revision = position->revision;
     known->store = text_hash(position->store_id, strlen(position->store_id));
@@ -250,7 +250,7 @@ struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_
     known->is_one_way = table->is_one_way;
     known->rollout = table->rollout;
 
-    const bool has_missing = add_silos(known, table, &asked.query, earlier);
+    const bool has_missing = add_silos(known, table, &parsed_query.query, earlier);
     if (has_missing || known->is_stale) {
         known->is_one_way |= earlier->is_one_way;
         keep_rejections(known, earlier);

@@ -39,52 +39,52 @@
 
 /* ---- snapshots ---- */
 
-static void free_snapshot(struct retired_object *retired)
+static void free_snapshot(struct retired_object *object)
 {
-    free(LIST_ENTRY(retired, struct snapshot, retired));
+    free(LIST_ENTRY(object, struct snapshot, retired_object));
 }
 
-static void free_found(struct retired_object *retired)
+static void free_silo_list(struct retired_object *object)
 {
-    found_unref(LIST_ENTRY(retired, struct found_silos, retired));
+    found_silos_unref(LIST_ENTRY(object, struct found_silos, retired_object));
 }
 
-static void free_retired_query(struct retired_object *retired)
+static void free_retired_query(struct retired_object *object)
 {
-    struct cached_query *query = LIST_ENTRY(retired, struct cached_query, retired);
+    struct cached_query *query = LIST_ENTRY(object, struct cached_query, retired_object);
     reader_counter_give(query->counter);
     free(query);
 }
 
-static void free_choice(struct retired_object *retired)
+static void free_group_answers(struct retired_object *object)
 {
-    free(LIST_ENTRY(retired, struct group_answers, retired));
+    free(LIST_ENTRY(object, struct group_answers, retired_object));
 }
 
-static void free_table(struct retired_object *retired)
+static void free_table(struct retired_object *object)
 {
-    type_table_unref(LIST_ENTRY(retired, struct type_table, retired));
+    type_table_unref(LIST_ENTRY(object, struct type_table, retired_object));
 }
 
-static void retire_found(struct cache *cache, struct found_silos *found)
+static void retire_silo_list(struct cache *cache, struct found_silos *silo_list)
 {
-    retire_push(&cache->replaced, &found->retired, found, free_found);
+    retire_push(&cache->replaced, &silo_list->retired_object, silo_list, free_silo_list);
 }
 
 static void drop_answer(struct cache *cache, struct cached_query *query)
 {
-    struct group_answers *choice = query->choice;
-    if (choice != NULL) {
-        for (uint32_t i = 0; i < choice->count; i++) {
-            retire_found(cache, choice->of_group[i]);
+    struct group_answers *group_answers = query->group_answers;
+    if (group_answers != NULL) {
+        for (uint32_t i = 0; i < group_answers->count; i++) {
+            retire_silo_list(cache, group_answers->of_group[i]);
         }
-        retire_push(&cache->replaced, &choice->retired, NULL, free_choice);
-    } else if (query->found != NULL) {
-        retire_found(cache, query->found);
+        retire_push(&cache->replaced, &group_answers->retired_object, NULL, free_group_answers);
+    } else if (query->silo_list != NULL) {
+        retire_silo_list(cache, query->silo_list);
     }
 
-    query->found = NULL;
-    query->choice = NULL;
+    query->silo_list = NULL;
+    query->group_answers = NULL;
 }
 
 static void drop_cached_cluster(struct cache *cache)
@@ -96,7 +96,7 @@ static void drop_cached_cluster(struct cache *cache)
     struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(&cache->cached->types, &cursor)) != NULL;) {
         if (type->table != NULL) {
-            retire_push(&cache->replaced, &type->table->retired, NULL, free_table);
+            retire_push(&cache->replaced, &type->table->retired_object, NULL, free_table);
             type->table = NULL;
         }
     }
@@ -106,32 +106,34 @@ static void drop_cached_cluster(struct cache *cache)
 }
 
 /* If one of the answers cannot be made, none is kept. */
-static void prepare_choice(struct cache *cache, struct cached_query *query, struct type_table *table)
+static void prepare_group_answers(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     const struct placement_groups *groups = table->groups;
-    struct group_answers *choice = calloc(1, sizeof *choice + groups->count * sizeof(struct found_silos *));
-    if (choice == NULL) {
+    struct group_answers *group_answers =
+        calloc(1, sizeof *group_answers + groups->count * sizeof(struct found_silos *));
+    if (group_answers == NULL) {
         return;
     }
 
-    query->choice = choice;
-    for (uint32_t slot = 0; choice->count < groups->count; slot++) {
-        if (groups->of_slot[slot] != choice->count) {
+    query->group_answers = group_answers;
+    for (uint32_t slot = 0; group_answers->count < groups->count; slot++) {
+        if (groups->of_slot[slot] != group_answers->count) {
             continue;
         }
-        if (found_answer_for(&choice->of_group[choice->count], table, &query->request, slot) != QVT_OK) {
+        if (found_silos_answer_for(&group_answers->of_group[group_answers->count], table, &query->request, slot) !=
+            QVT_OK) {
             drop_answer(cache, query);
             return;
         }
-        choice->count++;
+        group_answers->count++;
     }
-    query->found = choice->of_group[0];
+    query->silo_list = group_answers->of_group[0];
 }
 
 /* Whether the query is a pick that has computed its routes, and has not borrowed them. */
 static bool has_own_routes(const struct cached_query *query)
 {
-    return query->kind == QUERY_PICK && query->found != NULL && query->found->base == NULL;
+    return query->kind == QUERY_PICK && query->silo_list != NULL && query->silo_list->base == NULL;
 }
 
 /* The routes that another pick has computed for the same query from an equal table, or NULL. */
@@ -142,8 +144,8 @@ static struct found_silos *find_same_routes(const struct cache *cache, const str
         const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
         if (has_own_routes(each) && each->request.selector == query->request.selector &&
             find_is_same_query(&each->request, &query->request) &&
-            tables_have_same_routes(each->found->table, table, &query->request)) {
-            return each->found;
+            tables_have_same_routes(each->silo_list->table, table, &query->request)) {
+            return each->silo_list;
         }
     }
     return NULL;
@@ -155,9 +157,9 @@ static void prepare_picks(struct cache *cache, struct cached_query *query, struc
 {
     struct found_silos *same = find_same_routes(cache, query, table);
     if (same != NULL) {
-        (void)!found_share(&query->found, same, table);
+        (void)!found_silos_share(&query->silo_list, same, table);
     } else if (table->groups == NULL || table->groups->count <= GROUPS_MAX) {
-        (void)!found_pick_all(&query->found, table, &query->request, atomic_load(&cache->incarnation));
+        (void)!found_silos_pick_all(&query->silo_list, table, &query->request, atomic_load(&cache->incarnation));
     }
 }
 
@@ -168,9 +170,9 @@ static void prepare_answer(struct cache *cache, struct cached_query *query, stru
     if (query->kind == QUERY_PICK) {
         prepare_picks(cache, query, table);
     } else if (query->request.actor_id == NULL || table->groups == NULL) {
-        (void)!found_answer_for(&query->found, table, &query->request, 0);
+        (void)!found_silos_answer_for(&query->silo_list, table, &query->request, 0);
     } else if (table->groups->count <= GROUPS_MAX) {
-        prepare_choice(cache, query, table);
+        prepare_group_answers(cache, query, table);
     }
 }
 
@@ -191,14 +193,15 @@ static bool refresh(struct cache *cache)
             return false;
         }
         if (old != NULL) {
-            retire_push(&cache->replaced, &old->retired, NULL, free_table);
+            retire_push(&cache->replaced, &old->retired_object, NULL, free_table);
         }
     }
 
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
         struct type_table *table = table_of(cache, query);
-        if (table != NULL && query->kind != QUERY_ROUTES && (query->found == NULL || query->found->table != table)) {
+        if (table != NULL && query->kind != QUERY_ROUTES &&
+            (query->silo_list == NULL || query->silo_list->table != table)) {
             prepare_answer(cache, query, table);
         }
     }
@@ -267,7 +270,7 @@ static void add_query(struct snapshot *snapshot, struct cached_query *query)
     while (snapshot->queries[i].query != NULL) {
         i = (i + 1) & (snapshot->query_slots - 1);
     }
-    snapshot->queries[i] = (struct snapshot_query){query->hash, query, query->found, query->choice};
+    snapshot->queries[i] = (struct snapshot_query){query->hash, query, query->silo_list, query->group_answers};
 }
 
 static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
@@ -292,10 +295,10 @@ static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 /* Call this when the snapshot that showed the replaced objects has been swapped out. */
 static void retire_replaced_objects(struct cache *cache)
 {
-    struct retired_object *retired;
-    while ((retired = cache->replaced.first) != NULL) {
-        cache->replaced.first = retired->next;
-        retire_push(&cache->retired, retired, retired->referenced_as, retired->free);
+    struct retired_object *object;
+    while ((object = cache->replaced.first) != NULL) {
+        cache->replaced.first = object->next;
+        retire_push(&cache->retired, object, object->referenced_as, object->free);
     }
 }
 
@@ -316,7 +319,7 @@ static bool publish(struct cache *cache)
 
     struct snapshot *before = atomic_exchange(&cache->snapshot, snapshot);
     if (before != NULL) {
-        retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
+        retire_push(&cache->retired, &before->retired_object, &before->answer, free_snapshot);
     }
     retire_replaced_objects(cache);
 
@@ -393,7 +396,7 @@ static void forget_query(struct cache *cache, struct cached_query *query)
     list_remove(&query->node);
     cache->query_count--;
     drop_answer(cache, query);
-    retire_push(&cache->replaced, &query->retired, NULL, free_retired_query);
+    retire_push(&cache->replaced, &query->retired_object, NULL, free_retired_query);
     cache_publish(cache);
 }
 
@@ -404,7 +407,7 @@ void cache_unpublish(struct cache *cache)
         drop_answer(cache, LIST_ENTRY(node, struct cached_query, node));
     }
     if (snapshot != NULL) {
-        retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
+        retire_push(&cache->retired, &snapshot->retired_object, &snapshot->answer, free_snapshot);
     }
     drop_cached_cluster(cache);
     retire_replaced_objects(cache);

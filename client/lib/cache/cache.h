@@ -34,9 +34,9 @@
  * replaces those in the query. */
 struct snapshot_query {
     uint64_t hash;
-    struct cached_query *query;   /* NULL: the slot is empty */
-    struct found_silos *found;    /* the prepared answer */
-    struct group_answers *choice; /* an answer for each group of actors; NULL: all actors get `found` */
+    struct cached_query *query;          /* NULL: the slot is empty */
+    struct found_silos *silo_list;       /* the prepared answer */
+    struct group_answers *group_answers; /* one for each group of actors; NULL: all actors get silo_list */
 };
 
 struct snapshot_type {
@@ -49,7 +49,7 @@ struct snapshot_type {
  * power of two of slots, and at least one empty slot. */
 struct snapshot {
     qvt_answer answer;
-    struct retired_object retired;
+    struct retired_object retired_object;
     struct snapshot_query *queries;
     struct snapshot_type *types;
     size_t query_slots;
@@ -167,6 +167,6 @@ void cache_add_query(struct cached_query *query);
 void cache_report(struct cache *cache);
 
 /* The client is being freed: ends the finds that wait for a moving actor with CANCELLED. Loop thread. */
-void pursuit_end_all(qvt_client *client);
+void repeated_finds_end_all(qvt_client *client);
 
 #endif

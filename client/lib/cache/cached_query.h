@@ -18,9 +18,10 @@
 
 struct found_silos;
 
-/* The prepared answers of a query whose actors get different ones. It owns the founds while the query points to it. */
+/* The prepared answers of a query whose actors get different ones. It owns their silo lists while the query
+ * points to it. */
 struct group_answers {
-    struct retired_object retired;
+    struct retired_object retired_object;
     uint32_t count;
     struct found_silos *of_group[]; /* one for each group of slots in the type's table */
 };
@@ -41,17 +42,17 @@ struct cached_query {
     struct list node;   /* in cache.queries */
     struct job posting; /* carries the query to the loop thread */
     struct cache *cache;
-    struct retired_object retired;
+    struct retired_object retired_object;
     qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
     _Atomic(bool) is_asked;   /* a find has asked it since the loop thread last looked */
     uint32_t counter;         /* its counter from reader_counter_take, once the cache keeps the query */
     /* Only the loop thread uses the members below. */
-    uint32_t counted;             /* the counter's sum when it was last read */
-    uint32_t extra;               /* finds beside the new ones in the counter that are not reported yet */
-    uint32_t idle_ticks;          /* reports in a row without a find */
-    bool is_noted;                /* the demand has heard of it */
-    struct found_silos *found;    /* the prepared answer; NULL if none could be made, as for an invalid find */
-    struct group_answers *choice; /* NULL: all actors get `found`. Otherwise `found` is borrowed from its first group */
+    uint32_t counted;                    /* the counter's sum when it was last read */
+    uint32_t extra;                      /* finds beside the new ones in the counter that are not reported yet */
+    uint32_t idle_ticks;                 /* reports in a row without a find */
+    bool is_noted;                       /* the demand has heard of it */
+    struct found_silos *silo_list;       /* the prepared answer; NULL if none could be made, as for an invalid find */
+    struct group_answers *group_answers; /* NULL: all actors get silo_list. Otherwise its first group owns silo_list */
 };
 
 /* A copy of the find in one block, which the caller frees. NULL: out of memory. */
@@ -125,8 +126,8 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     return hash;
 }
 
-/* Whether the find belongs to the query. Its actor_type is not NULL. Finds for different actors share one query, because
- * an actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */
+/* Whether the find belongs to the query. Its actor_type is not NULL. Finds for different actors share one query,
+ * because an actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */
 __attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
                                                                   const qvt_find_request *asked, enum query_kind kind)
 {

@@ -21,24 +21,24 @@ struct placement_scratch {
     bool is_other_version;
 };
 
-struct found_silos *found_ref(struct found_silos *found)
+struct found_silos *found_silos_ref(struct found_silos *silo_list)
 {
-    atomic_fetch_add_explicit(&found->refs, 1, memory_order_relaxed);
-    return found;
+    atomic_fetch_add_explicit(&silo_list->refs, 1, memory_order_relaxed);
+    return silo_list;
 }
 
-void found_unref(struct found_silos *found)
+void found_silos_unref(struct found_silos *silo_list)
 {
-    if (found != NULL && atomic_fetch_sub_explicit(&found->refs, 1, memory_order_acq_rel) == 1) {
-        found_unref(found->base);
-        type_table_unref(found->table);
-        arena_deinit(&found->arena);
-        free(found);
+    if (silo_list != NULL && atomic_fetch_sub_explicit(&silo_list->refs, 1, memory_order_acq_rel) == 1) {
+        found_silos_unref(silo_list->base);
+        type_table_unref(silo_list->table);
+        arena_deinit(&silo_list->arena);
+        free(silo_list);
     }
 }
 
-qvt_status found_read_query(struct parsed_query *out, const struct type_table *table, const qvt_find_request *request,
-                            qvt_error *error)
+qvt_status found_silos_read_query(struct parsed_query *out, const struct type_table *table,
+                                  const qvt_find_request *request, qvt_error *error)
 {
     const struct placement_request wanted = {
         .actor_type = qvt_slice_text(request->actor_type),
@@ -72,18 +72,18 @@ static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_tabl
     }
 }
 
-/* Allocates one block for the found, its silos and the dropped silos. */
+/* Allocates one block for the silo list, its silos and the dropped silos. */
 static qvt_status build(struct found_silos **out, struct type_table *table, const struct placement_scratch *scratch,
                         bool explain)
 {
     size_t dropped = explain ? table->count - scratch->chosen : 0;
-    struct found_silos *found =
-        malloc(sizeof *found + scratch->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
-    if (found == NULL) {
+    struct found_silos *silo_list =
+        malloc(sizeof *silo_list + scratch->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
+    if (silo_list == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
     qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + scratch->chosen);
     for (uint32_t i = 0; i < scratch->chosen; i++) {
         silos[i] = type_host_show(&table->hosts[scratch->order[i]]);
@@ -92,7 +92,7 @@ static qvt_status build(struct found_silos **out, struct type_table *table, cons
         fill_dropped_silos(dropped_silos, table, scratch);
     }
 
-    *found = (struct found_silos){
+    *silo_list = (struct found_silos){
         .silos = silos,
         .count = scratch->chosen,
         .dropped = dropped_silos,
@@ -101,23 +101,23 @@ static qvt_status build(struct found_silos **out, struct type_table *table, cons
         .is_other_version = scratch->is_other_version,
         .table = type_table_ref(table),
     };
-    atomic_init(&found->refs, 1);
-    arena_init(&found->arena, 0);
+    atomic_init(&silo_list->refs, 1);
+    arena_init(&silo_list->arena, 0);
 
-    *out = found;
+    *out = silo_list;
     return QVT_OK;
 }
 
-/* Allocates one block for the found, all silos of the table, and their verdicts. */
+/* Allocates one block for the silo list, all silos of the table, and their verdicts. */
 static qvt_status judge_holders(struct found_silos **out, struct type_table *table, const struct placement_query *query)
 {
-    struct found_silos *found =
-        malloc(sizeof *found + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
-    if (found == NULL) {
+    struct found_silos *silo_list =
+        malloc(sizeof *silo_list + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
+    if (silo_list == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
     qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
         verdicts[i] = (qvt_empty_reason)home_judge(query, &table->candidates[i]);
@@ -130,15 +130,15 @@ static qvt_status judge_holders(struct found_silos **out, struct type_table *tab
     silos[table->count] = (qvt_found_silo){.incarnation = 0};
     verdicts[table->count] = (qvt_empty_reason)home_judge(query, NULL);
 
-    *found = (struct found_silos){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
-    atomic_init(&found->refs, 1);
-    arena_init(&found->arena, 0);
-    *out = found;
+    *silo_list = (struct found_silos){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
+    atomic_init(&silo_list->refs, 1);
+    arena_init(&silo_list->arena, 0);
+    *out = silo_list;
     return QVT_OK;
 }
 
 /* The caller frees scratch->order. */
-static qvt_status begin_sorting(struct placement_scratch *scratch, const struct type_table *table)
+static qvt_status scratch_init(struct placement_scratch *scratch, const struct type_table *table)
 {
     *scratch = (struct placement_scratch){.chosen = 0};
     scratch->order = malloc((table->count + (size_t)1) * (sizeof *scratch->order + sizeof *scratch->drops));
@@ -157,7 +157,7 @@ static qvt_status place(struct found_silos **out, struct type_table *table, cons
     }
 
     struct placement_scratch scratch;
-    QVT_TRY(begin_sorting(&scratch, table));
+    QVT_TRY(scratch_init(&scratch, table));
     placement_answer(query, table->candidates, table->count, scratch.order, scratch.drops, &scratch.chosen,
                      &scratch.empty);
     scratch.is_other_version = placement_is_other_version(query, table->candidates, scratch.order, scratch.chosen);
@@ -167,27 +167,27 @@ static qvt_status place(struct found_silos **out, struct type_table *table, cons
     return status;
 }
 
-qvt_status found_answer(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
-                        qvt_error *error)
+qvt_status found_silos_answer(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                              qvt_error *error)
 {
-    struct parsed_query asked;
-    QVT_TRY(found_read_query(&asked, table, request, error));
-    qvt_status status = place(out, table, &asked.query, request);
+    struct parsed_query parsed_query;
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, error));
+    qvt_status status = place(out, table, &parsed_query.query, request);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
     }
     return QVT_OK;
 }
 
-qvt_status found_answer_for(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
-                            uint32_t slot)
+qvt_status found_silos_answer_for(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                                  uint32_t slot)
 {
-    struct parsed_query asked;
-    QVT_TRY(found_read_query(&asked, table, request, NULL));
-    if (asked.query.has_slot) {
-        placement_ask_for_slot(&asked.query, slot);
+    struct parsed_query parsed_query;
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, NULL));
+    if (parsed_query.query.has_slot) {
+        placement_ask_for_slot(&parsed_query.query, slot);
     }
-    return place(out, table, &asked.query, request);
+    return place(out, table, &parsed_query.query, request);
 }
 
 /* ---- picks ---- */
@@ -216,7 +216,7 @@ static qvt_status place_route(struct found_silos **out, struct type_table *table
                               uint64_t own, bool explain)
 {
     struct placement_scratch scratch;
-    QVT_TRY(begin_sorting(&scratch, table));
+    QVT_TRY(scratch_init(&scratch, table));
     scratch.is_other_version =
         routes_pick(query, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
 
@@ -238,7 +238,7 @@ static qvt_status place_route(struct found_silos **out, struct type_table *table
     return status;
 }
 
-uint32_t found_slot(const qvt_find_request *request, uint32_t random)
+uint32_t found_silos_slot(const qvt_find_request *request, uint32_t random)
 {
     const qvt_slice actor_id = qvt_slice_text(request->actor_id);
     if (actor_id.len == 0) {
@@ -247,18 +247,18 @@ uint32_t found_slot(const qvt_find_request *request, uint32_t random)
     return rollout_slot(qvt_slice_text(request->actor_type), actor_id);
 }
 
-qvt_status found_pick(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
-                      uint32_t slot, uint64_t own, qvt_error *error)
+qvt_status found_silos_pick(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                            uint32_t slot, uint64_t own, qvt_error *error)
 {
-    struct parsed_query asked;
-    QVT_TRY(found_read_query(&asked, table, request, error));
-    placement_ask_for_slot(&asked.query, slot);
+    struct parsed_query parsed_query;
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, error));
+    placement_ask_for_slot(&parsed_query.query, slot);
 
     qvt_status status;
     if (table->slots != NULL) {
-        status = judge_holders(out, table, &asked.query);
+        status = judge_holders(out, table, &parsed_query.query);
     } else {
-        status = place_route(out, table, table->candidates, &asked.query, own, request->explain);
+        status = place_route(out, table, table->candidates, &parsed_query.query, own, request->explain);
     }
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
@@ -266,13 +266,13 @@ qvt_status found_pick(struct found_silos **out, struct type_table *table, const 
     return QVT_OK;
 }
 
-qvt_status found_pick_spares(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
-                             uint32_t slot)
+qvt_status found_silos_pick_spares(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                                   uint32_t slot)
 {
-    struct parsed_query asked;
-    QVT_TRY(found_read_query(&asked, table, request, NULL));
-    placement_ask_for_slot(&asked.query, slot);
-    return place_route(out, table, table->spares, &asked.query, 0, request->explain);
+    struct parsed_query parsed_query;
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, NULL));
+    placement_ask_for_slot(&parsed_query.query, slot);
+    return place_route(out, table, table->spares, &parsed_query.query, 0, request->explain);
 }
 
 /* Copies the routes to `slots`, and the silos that they name to silos[first] and on. */
@@ -291,8 +291,8 @@ static void copy_routes(struct route *slots, qvt_found_silo *silos, uint32_t fir
     }
 }
 
-/* Allocates one block for the found, the silos that the routes name, and the routes. spares may be NULL. self: as from
- * find_draining_self. */
+/* Allocates one block for the silo list, the silos that the routes name, and the routes. spares may be NULL. self: as
+ * from find_draining_self. */
 static qvt_status keep_routes(struct found_silos **out, struct type_table *table, const struct routes *routes,
                               const struct routes *spares, uint32_t self)
 {
@@ -303,12 +303,12 @@ static qvt_status keep_routes(struct found_silos **out, struct type_table *table
         route_bytes += sizeof spares->slots;
     }
 
-    struct found_silos *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + route_bytes);
-    if (found == NULL) {
+    struct found_silos *silo_list = malloc(sizeof *silo_list + count * sizeof(qvt_found_silo) + route_bytes);
+    if (silo_list == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
     struct route *slots = (struct route *)(void *)(silos + count);
     copy_routes(slots, silos, 0, table, routes);
     if (self < table->count) {
@@ -321,39 +321,39 @@ static qvt_status keep_routes(struct found_silos **out, struct type_table *table
         copy_routes(spare_slots, silos, routes->silo_count, table, spares);
     }
 
-    *found = (struct found_silos){
+    *silo_list = (struct found_silos){
         .silos = silos,
         .routes = slots,
         .spare_routes = spare_slots,
         .has_own_silo = self < table->count,
         .table = type_table_ref(table),
     };
-    atomic_init(&found->refs, 1);
-    arena_init(&found->arena, 0);
-    *out = found;
+    atomic_init(&silo_list->refs, 1);
+    arena_init(&silo_list->arena, 0);
+    *out = silo_list;
     return QVT_OK;
 }
 
-qvt_status found_pick_all(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
-                          uint64_t own)
+qvt_status found_silos_pick_all(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                                uint64_t own)
 {
-    struct parsed_query asked;
-    QVT_TRY(found_read_query(&asked, table, request, NULL));
+    struct parsed_query parsed_query;
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, NULL));
     if (table->slots != NULL) {
-        return judge_holders(out, table, &asked.query);
+        return judge_holders(out, table, &parsed_query.query);
     }
 
     struct routes *routes;
-    QVT_TRY(routes_new(&routes, &asked.query, table->candidates, table->count, NULL));
+    QVT_TRY(routes_new(&routes, &parsed_query.query, table->candidates, table->count, NULL));
     uint32_t self = table->count;
     if (routes->silo_count == 0) {
-        self = find_draining_self(table, &asked.query, own);
+        self = find_draining_self(table, &parsed_query.query, own);
     }
 
     struct routes *spares = NULL;
     qvt_status status = QVT_OK;
     if (table->spares != NULL && routes->silo_count > 0) {
-        status = routes_new(&spares, &asked.query, table->spares, table->count, NULL);
+        status = routes_new(&spares, &parsed_query.query, table->spares, table->count, NULL);
     }
     if (status == QVT_OK) {
         status = keep_routes(out, table, routes, spares, self);
@@ -364,7 +364,7 @@ qvt_status found_pick_all(struct found_silos **out, struct type_table *table, co
     return status;
 }
 
-qvt_status found_share(struct found_silos **out, struct found_silos *found, struct type_table *table)
+qvt_status found_silos_share(struct found_silos **out, struct found_silos *silo_list, struct type_table *table)
 {
     struct found_silos *shared = malloc(sizeof *shared);
     if (shared == NULL) {
@@ -372,13 +372,13 @@ qvt_status found_share(struct found_silos **out, struct found_silos *found, stru
     }
 
     *shared = (struct found_silos){
-        .silos = found->silos,
-        .verdicts = found->verdicts,
-        .routes = found->routes,
-        .spare_routes = found->spare_routes,
-        .has_own_silo = found->has_own_silo,
+        .silos = silo_list->silos,
+        .verdicts = silo_list->verdicts,
+        .routes = silo_list->routes,
+        .spare_routes = silo_list->spare_routes,
+        .has_own_silo = silo_list->has_own_silo,
         .table = type_table_ref(table),
-        .base = found_ref(found),
+        .base = found_silos_ref(silo_list),
     };
     atomic_init(&shared->refs, 1);
     arena_init(&shared->arena, 0);

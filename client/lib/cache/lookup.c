@@ -37,13 +37,13 @@ const struct snapshot_query *prepared_search(struct reader *reader, const struct
 struct found_silos *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id)
 {
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
-    return slot->choice->of_group[slot->found->table->groups->of_slot[index]];
+    return slot->group_answers->of_group[slot->silo_list->table->groups->of_slot[index]];
 }
 
-qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *found)
+qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *silo_list)
 {
     qvt_find_result *result;
-    if (result_new(&result, found_ref(found), &snapshot->answer) != QVT_OK) {
+    if (result_new(&result, found_silos_ref(silo_list), &snapshot->answer) != QVT_OK) {
         return NULL;
     }
     return result;
@@ -126,22 +126,22 @@ struct type_table *cache_table_for(struct cache *cache, const qvt_find_request *
 
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
 {
-    struct found_silos *found;
+    struct found_silos *silo_list;
     qvt_answer answer;
     struct type_table *table = cache_table_for(cache, request, find_kind(request), &answer);
     if (table == NULL) {
         return false;
     }
 
-    qvt_status status = found_answer(&found, table, request, error);
+    qvt_status status = found_silos_answer(&silo_list, table, request, error);
     type_table_unref(table);
     if (status == QVT_OK) {
         cache_post_query(cache, request, find_kind(request), true);
-        status = result_new(out, found, &answer);
+        status = result_new(out, silo_list, &answer);
     }
-    if (status == QVT_OK && found->verdicts != NULL) {
+    if (status == QVT_OK && silo_list->verdicts != NULL) {
         const uint32_t index = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
-        found_locate(found, index, atomic_load(&cache->incarnation), *out);
+        found_silos_locate(silo_list, index, atomic_load(&cache->incarnation), *out);
     }
 
     if (status == QVT_NO_MEMORY) {

@@ -27,11 +27,12 @@ static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_p
 const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
                                              const qvt_find_request *request, enum query_kind kind);
 
-/* The answer for this actor of a type without homes, if the query has a choice. */
+/* The answer for this actor of a type without homes, if the query has group_answers. */
 struct found_silos *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
 
 /* A result with memory of its own, for a thread that has no free reserved result. NULL: out of memory. */
-__attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *found);
+__attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot,
+                                                           struct found_silos *silo_list);
 
 /* ---- the usual case ---- */
 
@@ -51,13 +52,13 @@ static inline const struct snapshot_query *prepared_query(struct reader *reader,
 }
 
 static inline qvt_find_result *prepared_use_reserved(struct reader *reader, const struct snapshot *snapshot,
-                                                     struct found_silos *found)
+                                                     struct found_silos *silo_list)
 {
     qvt_find_result *result = reader_unused_result(reader);
     if (result == NULL) {
-        return prepared_own_result(snapshot, found);
+        return prepared_own_result(snapshot, silo_list);
     }
-    result_point_to(result, found, &snapshot->answer);
+    result_point_to(result, silo_list, &snapshot->answer);
     return result;
 }
 
@@ -71,19 +72,19 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
         return NULL;
     }
 
-    struct found_silos *found = slot->found;
-    if (found->verdicts == NULL) {
-        if (slot->choice != NULL) {
-            found = prepared_choose(slot, actor_id);
+    struct found_silos *silo_list = slot->silo_list;
+    if (silo_list->verdicts == NULL) {
+        if (slot->group_answers != NULL) {
+            silo_list = prepared_choose(slot, actor_id);
         }
-        return prepared_use_reserved(reader, snapshot, found);
+        return prepared_use_reserved(reader, snapshot, silo_list);
     }
 
     /* The type has homes, so the answer is the holder of the actor's slot. */
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
-    qvt_find_result *result = prepared_use_reserved(reader, snapshot, found);
+    qvt_find_result *result = prepared_use_reserved(reader, snapshot, silo_list);
     if (result != NULL) {
-        found_locate(found, index, atomic_load(&cache->incarnation), result);
+        found_silos_locate(silo_list, index, atomic_load(&cache->incarnation), result);
     }
     return result;
 }
@@ -119,7 +120,7 @@ static inline const struct snapshot_query *prepared_answer(struct reader *reader
     }
 
     const struct snapshot_query *slot = prepared_query(reader, snapshot, request, kind);
-    if (slot == NULL || slot->found == NULL || !snapshot_reaches(snapshot, request->min_position)) {
+    if (slot == NULL || slot->silo_list == NULL || !snapshot_reaches(snapshot, request->min_position)) {
         return NULL;
     }
     return slot;
@@ -140,7 +141,7 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
         if (kind == QUERY_ACTOR) {
             result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
         } else {
-            result = prepared_use_reserved(reader, snapshot, slot->found);
+            result = prepared_use_reserved(reader, snapshot, slot->silo_list);
         }
     }
 

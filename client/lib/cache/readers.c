@@ -95,7 +95,7 @@ static struct reader *new_reader(void)
     atomic_init(&reader->entered, 0);
     atomic_init(&reader->is_taken, true);
     for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
-        atomic_init(&reader->reserved[i].found, NULL);
+        atomic_init(&reader->reserved[i].silo_list, NULL);
         atomic_init(&reader->reserved[i].answer, NULL);
         reader->reserved[i].own_calls = NULL;
         reader->reserved[i].is_reserved = true;
@@ -163,14 +163,14 @@ uint32_t reader_counter_sum(uint32_t counter)
 
 /* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find
  * it. */
-void retire_push(struct retire_list *list, struct retired_object *retired, const void *referenced_as,
-                 void (*free)(struct retired_object *retired))
+void retire_push(struct retire_list *list, struct retired_object *object, const void *referenced_as,
+                 void (*free)(struct retired_object *object))
 {
-    retired->era = atomic_fetch_add(&reader_era, 1) + 1;
-    retired->referenced_as = referenced_as;
-    retired->free = free;
-    retired->next = list->first;
-    list->first = retired;
+    object->era = atomic_fetch_add(&reader_era, 1) + 1;
+    object->referenced_as = referenced_as;
+    object->free = free;
+    object->next = list->first;
+    list->first = object;
 }
 
 static uint64_t oldest_era(void)
@@ -189,9 +189,9 @@ static bool is_referenced(const void *object)
 {
     for (struct reader *reader = atomic_load(&readers); reader != NULL; reader = reader->next) {
         for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
-            const void *found = atomic_load_explicit(&reader->reserved[i].found, memory_order_acquire);
+            const void *silo_list = atomic_load_explicit(&reader->reserved[i].silo_list, memory_order_acquire);
             const void *answer = atomic_load_explicit(&reader->reserved[i].answer, memory_order_relaxed);
-            if (found != NULL && (found == object || answer == object)) {
+            if (silo_list != NULL && (silo_list == object || answer == object)) {
                 return true;
             }
         }
@@ -210,13 +210,13 @@ static struct retired_object *take_unused_objects(struct retire_list *list)
     struct retired_object **link = &list->first;
     uint64_t oldest = oldest_era();
     while (*link != NULL) {
-        struct retired_object *retired = *link;
-        if (retired->era <= oldest && (retired->referenced_as == NULL || !is_referenced(retired->referenced_as))) {
-            *link = retired->next;
-            retired->next = unused;
-            unused = retired;
+        struct retired_object *object = *link;
+        if (object->era <= oldest && (object->referenced_as == NULL || !is_referenced(object->referenced_as))) {
+            *link = object->next;
+            object->next = unused;
+            unused = object;
         } else {
-            link = &retired->next;
+            link = &object->next;
         }
     }
     return unused;

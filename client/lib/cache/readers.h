@@ -65,7 +65,7 @@ static inline void reader_leave(struct reader *reader)
 static inline qvt_find_result *reader_unused_result(struct reader *reader)
 {
     for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
-        if (atomic_load_explicit(&reader->reserved[i].found, memory_order_acquire) == NULL) {
+        if (atomic_load_explicit(&reader->reserved[i].silo_list, memory_order_acquire) == NULL) {
             return &reader->reserved[i];
         }
     }
@@ -104,8 +104,8 @@ uint32_t reader_counter_sum(uint32_t counter);
 struct retired_object {
     struct retired_object *next;
     uint64_t era;
-    const void *referenced_as; /* the found or the answer that reserved results refer to */
-    void (*free)(struct retired_object *retired);
+    const void *referenced_as; /* the silo list or the answer that reserved results refer to */
+    void (*free)(struct retired_object *object);
 };
 
 /* Unlinked objects of one owner. Starts zeroed; one thread at a time. */
@@ -114,8 +114,8 @@ struct retire_list {
 };
 
 /* Lists an object to be freed. The caller has unlinked it, so threads that enter from now on cannot load it. */
-void retire_push(struct retire_list *list, struct retired_object *retired, const void *referenced_as,
-                 void (*free)(struct retired_object *retired));
+void retire_push(struct retire_list *list, struct retired_object *object, const void *referenced_as,
+                 void (*free)(struct retired_object *object));
 
 /* Frees what nobody uses any more. */
 void retire_sweep(struct retire_list *list);
@@ -131,7 +131,7 @@ void retire_sweep_abandoned(void);
 /* Gives back a reserved result of any reader, and frees the unused objects of owners that have ended. */
 static inline void reader_give_back(qvt_find_result *reserved)
 {
-    atomic_store_explicit(&reserved->found, NULL, memory_order_release);
+    atomic_store_explicit(&reserved->silo_list, NULL, memory_order_release);
     if (atomic_load_explicit(&retire_has_abandoned, memory_order_relaxed)) {
         retire_sweep_abandoned();
     }

@@ -12,11 +12,11 @@ struct own_result {
     qvt_answer answer;
 };
 
-qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qvt_answer *answer)
+qvt_status result_new(qvt_find_result **out, struct found_silos *silo_list, const qvt_answer *answer)
 {
     struct own_result *own = malloc(sizeof *own);
     if (own == NULL) {
-        found_unref(found);
+        found_silos_unref(silo_list);
         return QVT_NO_MEMORY;
     }
 
@@ -25,15 +25,15 @@ qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qv
     own->result.is_reserved = false;
     own->result.has_home = false;
     own->result.is_undecided = false;
-    atomic_init(&own->result.found, found);
+    atomic_init(&own->result.silo_list, silo_list);
     atomic_init(&own->result.answer, &own->answer);
     *out = &own->result;
     return QVT_OK;
 }
 
-static const struct found_silos *found_of(const qvt_find_result *result)
+static const struct found_silos *silo_list_of(const qvt_find_result *result)
 {
-    return atomic_load_explicit(&result->found, memory_order_relaxed);
+    return atomic_load_explicit(&result->silo_list, memory_order_relaxed);
 }
 
 const qvt_home *qvt_find_result_home(const qvt_find_result *result)
@@ -43,11 +43,11 @@ const qvt_home *qvt_find_result_home(const qvt_find_result *result)
 
 static size_t count_of(const qvt_find_result *result)
 {
-    const struct found_silos *found = found_of(result);
-    if (found->routes != NULL) {
+    const struct found_silos *silo_list = silo_list_of(result);
+    if (silo_list->routes != NULL) {
         return result->route.count;
     }
-    return found->verdicts == NULL ? found->count : found->verdicts[result->holder] == QVT_EMPTY_NOT;
+    return silo_list->verdicts == NULL ? silo_list->count : silo_list->verdicts[result->holder] == QVT_EMPTY_NOT;
 }
 
 size_t qvt_find_result_count(const qvt_find_result *result)
@@ -58,31 +58,31 @@ size_t qvt_find_result_count(const qvt_find_result *result)
 const qvt_found_silo *qvt_find_result_silo(const qvt_find_result *result, size_t index)
 {
     QVT_ASSERT(index < count_of(result));
-    const struct found_silos *found = found_of(result);
-    if (found->routes != NULL) {
-        return &found->silos[result->route.silos[index]];
+    const struct found_silos *silo_list = silo_list_of(result);
+    if (silo_list->routes != NULL) {
+        return &silo_list->silos[result->route.silos[index]];
     }
-    return &found->silos[found->verdicts == NULL ? index : result->holder];
+    return &silo_list->silos[silo_list->verdicts == NULL ? index : result->holder];
 }
 
 size_t qvt_find_result_dropped_count(const qvt_find_result *result)
 {
-    return found_of(result)->dropped_count;
+    return silo_list_of(result)->dropped_count;
 }
 
 const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *result, size_t index)
 {
-    QVT_ASSERT(index < found_of(result)->dropped_count);
-    return &found_of(result)->dropped[index];
+    QVT_ASSERT(index < silo_list_of(result)->dropped_count);
+    return &silo_list_of(result)->dropped[index];
 }
 
 qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result)
 {
-    const struct found_silos *found = found_of(result);
-    if (found->routes != NULL) {
+    const struct found_silos *silo_list = silo_list_of(result);
+    if (silo_list->routes != NULL) {
         return (qvt_empty_reason)result->route.empty;
     }
-    return found->verdicts == NULL ? found->empty_reason : found->verdicts[result->holder];
+    return silo_list->verdicts == NULL ? silo_list->empty_reason : silo_list->verdicts[result->holder];
 }
 
 const char *qvt_empty_reason_name(qvt_empty_reason reason)
@@ -102,8 +102,8 @@ const char *qvt_drop_reason_name(qvt_drop_reason reason)
 
 bool qvt_find_result_is_other_version(const qvt_find_result *result)
 {
-    const struct found_silos *found = found_of(result);
-    return found->routes != NULL ? result->route.is_other_version : found->is_other_version;
+    const struct found_silos *silo_list = silo_list_of(result);
+    return silo_list->routes != NULL ? result->route.is_other_version : silo_list->is_other_version;
 }
 
 const qvt_answer *qvt_find_result_answer(const qvt_find_result *result)
@@ -113,7 +113,7 @@ const qvt_answer *qvt_find_result_answer(const qvt_find_result *result)
 
 __attribute__((noinline)) static void free_own(qvt_find_result *result)
 {
-    found_unref(atomic_load_explicit(&result->found, memory_order_relaxed));
+    found_silos_unref(atomic_load_explicit(&result->silo_list, memory_order_relaxed));
     free((struct own_result *)(void *)result);
 }
 

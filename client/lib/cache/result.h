@@ -13,29 +13,29 @@
 struct found_silos;
 struct own_calls;
 
-/* Invariant: a reserved result is free exactly while found is NULL. */
+/* Invariant: a reserved result is free exactly while silo_list is NULL. */
 struct qvt_find_result {
-    _Atomic(struct found_silos *) found;
+    _Atomic(struct found_silos *) silo_list;
     _Atomic(const qvt_answer *) answer;
     struct own_calls *own_calls; /* a reference, if a draining silo has picked itself; otherwise NULL */
     bool is_reserved;            /* it is part of a reader; constant */
     bool has_home;
     bool is_undecided; /* it is a tracker's answer to a pick that only the snapshot can decide; never if reserved */
-    uint32_t holder;   /* the index among the found's silos, if it has verdicts */
+    uint32_t holder;   /* the index in the silo list, if it has verdicts */
     qvt_home home;
-    struct route route; /* the indexes among the found's silos, if it has routes */
+    struct route route; /* the indexes in the silo list, if it has routes */
 };
 
-/* Makes a result with memory of its own. Takes over one reference to the found, even if it fails. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qvt_answer *answer);
+/* Makes a result with memory of its own. Takes over one reference to the silo list, even if it fails. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found_silos *silo_list, const qvt_answer *answer);
 
-/* Points the reserved result to the found and the answer, which keeps them from being freed. Call it inside
+/* Makes the reserved result refer to the silo list and the answer, which keeps them from being freed. Call it inside
  * reader_enter. */
-static inline void result_point_to(qvt_find_result *reserved, struct found_silos *found, const qvt_answer *answer)
+static inline void result_point_to(qvt_find_result *reserved, struct found_silos *silo_list, const qvt_answer *answer)
 {
     reserved->has_home = false;
     atomic_store_explicit(&reserved->answer, answer, memory_order_relaxed);
-    atomic_store_explicit(&reserved->found, found, memory_order_release);
+    atomic_store_explicit(&reserved->silo_list, silo_list, memory_order_release);
 }
 
 static inline bool result_is_moving(const qvt_find_result *result)

@@ -24,12 +24,12 @@ static qvt_status route_table(struct routes **out, const struct type_table *tabl
 static qvt_status make_routes(qvt_routes **out, struct type_table *table, const qvt_find_request *request,
                               const qvt_answer *answer, qvt_error *error)
 {
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     struct routes *routes = NULL;
     qvt_routes *made = NULL;
-    QVT_TRY(found_read_query(&asked, table, request, error));
+    QVT_TRY(found_silos_read_query(&parsed_query, table, request, error));
 
-    if (route_table(&routes, table, &asked.query) == QVT_OK) {
+    if (route_table(&routes, table, &parsed_query.query) == QVT_OK) {
         made = malloc(sizeof *made + routes->silo_count * sizeof made->silos[0]);
     }
     if (made == NULL) {
@@ -122,7 +122,7 @@ struct ack_job {
     qvt_position position;
 };
 
-static void on_applied(struct job *job)
+static void on_ack_job(struct job *job)
 {
     struct ack_job *ack = LIST_ENTRY(job, struct ack_job, job);
     if (!ack->cache->client->is_leaving) {
@@ -140,7 +140,7 @@ qvt_status qvt_client_acknowledge(qvt_client *client, const qvt_answer *answer)
     if (ack == NULL) {
         return QVT_NO_MEMORY;
     }
-    *ack = (struct ack_job){{.run = on_applied}, &client->cache, answer->position};
+    *ack = (struct ack_job){{.run = on_ack_job}, &client->cache, answer->position};
     loop_post(&client->loop, &ack->job);
     return QVT_OK;
 }

@@ -5,7 +5,7 @@
 
 #include "client/lib/cache/type_table.h"
 
-/* Whether the tables are equal in all that found_pick_all reads for this request. A table with homes equals only
+/* Whether the tables are equal in all that found_silos_pick_all reads for this request. A table with homes equals only
  * itself. Pure; O(silos). */
 bool tables_have_same_routes(const struct type_table *a, const struct type_table *b, const qvt_find_request *request);
 

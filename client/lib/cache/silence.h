@@ -52,8 +52,8 @@ void silence_count_pick(struct silences *silences, uint64_t usual, uint64_t pick
  * They then count as reported. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silence_encode(struct silences *silences, struct buf *out);
 
-/* The lowest level among the found silos. SILENCE_NONE if there is no silo. */
-enum silence_level silence_lowest_level(struct silences *silences, const struct found_silos *found);
+/* The lowest level in the silo list. SILENCE_NONE if there is no silo. */
+enum silence_level silence_lowest_level(struct silences *silences, const struct found_silos *silo_list);
 
 /* How many silos to ask for, so that the request's limit can be met without the silent ones. An explained find keeps
  * its limit, because it lists each silo that the limit ruled out. */

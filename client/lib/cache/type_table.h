@@ -52,7 +52,7 @@ struct type_slot {
 /* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
 struct type_table {
     _Atomic(uint32_t) refs;
-    struct retired_object retired;
+    struct retired_object retired_object;
     const char *actor_type;
     struct placement_candidate *candidates;
     struct placement_candidate *spares; /* the candidates again, but only spares are active (spares.h); may be NULL */

@@ -82,10 +82,10 @@ qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_
     return binder_append(out, quark_version_v1_UpdateSiloRequest_silo_tag, &silo_fields, &info, NULL);
 }
 
-qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, const struct silo_heartbeat *pulse)
+qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, const struct silo_heartbeat *heartbeat)
 {
-    const qvt_health *health = pulse->health;
-    const qvt_activity_totals *activity = pulse->activity;
+    const qvt_health *health = heartbeat->health;
+    const qvt_activity_totals *activity = heartbeat->activity;
     quark_version_v1_HeartbeatRequest request = quark_version_v1_HeartbeatRequest_init_zero;
     request.cluster = pack_text(name->cluster);
     request.silo_id = pack_text(name->silo_id);
@@ -106,8 +106,8 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
         request.activity.streams = activity->streams;
     }
 
-    request.empty = pulse->is_empty;
-    request.report = pulse->report;
+    request.empty = heartbeat->is_empty;
+    request.report = heartbeat->report;
     return pack_message(out, quark_version_v1_HeartbeatRequest_fields, &request);
 }
 

@@ -67,7 +67,7 @@ struct silo_heartbeat {
     uint64_t report; /* the number of the report of calls */
 };
 QVT_MUST_CHECK qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name,
-                                                const struct silo_heartbeat *pulse);
+                                                const struct silo_heartbeat *heartbeat);
 QVT_MUST_CHECK qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name);
 QVT_MUST_CHECK qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id);
 

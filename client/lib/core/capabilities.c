@@ -27,7 +27,7 @@ struct qvt_capabilities {
     qvt_silo_versions single;   /* points into the cached silo */
 };
 
-/* A question under way. */
+/* A call that waits for the tracker's answer. */
 struct capabilities_call {
     struct query query;
     qvt_capabilities *result;
@@ -80,34 +80,34 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 
 static qvt_status encode(struct query *query, struct buf *out)
 {
-    const struct capabilities_call *question = LIST_ENTRY(query, struct capabilities_call, query);
-    if (question->query.method == METHOD(GET_SILO_CAPABILITIES)) {
+    const struct capabilities_call *capabilities_call = LIST_ENTRY(query, struct capabilities_call, query);
+    if (capabilities_call->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         quark_version_v1_GetSiloCapabilitiesRequest request = quark_version_v1_GetSiloCapabilitiesRequest_init_zero;
         request.cluster = pack_text(query->client->cluster);
-        request.silo_id = pack_text(question->silo_id);
+        request.silo_id = pack_text(capabilities_call->silo_id);
         return pack_message(out, quark_version_v1_GetSiloCapabilitiesRequest_fields, &request);
     }
 
     quark_version_v1_ListSiloCapabilitiesRequest request = quark_version_v1_ListSiloCapabilitiesRequest_init_zero;
     request.cluster = pack_text(query->client->cluster);
-    request.page_token = pack_text(question->result->next_page);
+    request.page_token = pack_text(capabilities_call->result->next_page);
     return pack_message(out, quark_version_v1_ListSiloCapabilitiesRequest_fields, &request);
 }
 
-static void free_question(struct capabilities_call *question)
+static void free_capabilities_call(struct capabilities_call *capabilities_call)
 {
-    query_deinit(&question->query);
-    free(question);
+    query_deinit(&capabilities_call->query);
+    free(capabilities_call);
 }
 
 /* Makes the list an array. */
-static void complete(struct capabilities_call *question, qvt_error *error)
+static void complete(struct capabilities_call *capabilities_call, qvt_error *error)
 {
     void *array;
-    qvt_capabilities *result = question->result;
+    qvt_capabilities *result = capabilities_call->result;
     if (decode_list_flatten(&result->list, &result->arena, sizeof(qvt_silo_versions), &array) != QVT_OK) {
         qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the capabilities");
-    } else if (array == NULL && question->query.method == METHOD(GET_SILO_CAPABILITIES)) {
+    } else if (array == NULL && capabilities_call->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         qvt_error_set(error, QVT_INTERNAL, NULL, "the tracker's answer has no silo");
     }
     result->silos = array;
@@ -115,55 +115,55 @@ static void complete(struct capabilities_call *question, qvt_error *error)
 
 static void on_answered(struct query *query, const qvt_error *error)
 {
-    struct capabilities_call *question = LIST_ENTRY(query, struct capabilities_call, query);
+    struct capabilities_call *capabilities_call = LIST_ENTRY(query, struct capabilities_call, query);
     qvt_error end = *error;
     if (end.status == QVT_OK) {
-        complete(question, &end);
+        complete(capabilities_call, &end);
     }
     if (end.status != QVT_OK) {
-        qvt_capabilities_free(question->result);
-        question->result = NULL;
+        qvt_capabilities_free(capabilities_call->result);
+        capabilities_call->result = NULL;
     }
 
-    question->on_done(question->data, question->result, &end);
-    free_question(question);
+    capabilities_call->on_done(capabilities_call->data, capabilities_call->result, &end);
+    free_capabilities_call(capabilities_call);
 }
 
 /* Asks for all silos if silo_id is NULL. Returns NULL if memory is out. */
-static struct capabilities_call *new_question(const char *silo_id)
+static struct capabilities_call *new_capabilities_call(const char *silo_id)
 {
-    struct capabilities_call *question = calloc(1, sizeof *question);
+    struct capabilities_call *capabilities_call = calloc(1, sizeof *capabilities_call);
     qvt_capabilities *result = calloc(1, sizeof *result);
-    if (question == NULL || result == NULL) {
-        free(question);
+    if (capabilities_call == NULL || result == NULL) {
+        free(capabilities_call);
         free(result);
         return NULL;
     }
 
     arena_init(&result->arena, DECODE_MEMORY_MAX);
     result->next_page = "";
-    question->result = result;
-    question->silo_id = silo_id;
-    question->query.method = silo_id != NULL ? METHOD(GET_SILO_CAPABILITIES) : METHOD(LIST_SILO_CAPABILITIES);
-    question->query.encode = encode;
-    question->query.decode = decode;
-    question->query.on_done = on_answered;
-    return question;
+    capabilities_call->result = result;
+    capabilities_call->silo_id = silo_id;
+    capabilities_call->query.method = silo_id != NULL ? METHOD(GET_SILO_CAPABILITIES) : METHOD(LIST_SILO_CAPABILITIES);
+    capabilities_call->query.encode = encode;
+    capabilities_call->query.decode = decode;
+    capabilities_call->query.on_done = on_answered;
+    return capabilities_call;
 }
 
 static qvt_status ask(struct call *call, const char *silo_id, qvt_capabilities_done *on_done, void *data)
 {
-    struct capabilities_call *question = new_question(silo_id);
-    if (question == NULL) {
+    struct capabilities_call *capabilities_call = new_capabilities_call(silo_id);
+    if (capabilities_call == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the capabilities");
     }
 
-    question->on_done = on_done;
-    question->data = data;
-    qvt_status status = query_start(&question->query, call);
+    capabilities_call->on_done = on_done;
+    capabilities_call->data = data;
+    qvt_status status = query_start(&capabilities_call->query, call);
     if (status != QVT_OK) {
-        qvt_capabilities_free(question->result);
-        free_question(question);
+        qvt_capabilities_free(capabilities_call->result);
+        free_capabilities_call(capabilities_call);
     }
     return status;
 }

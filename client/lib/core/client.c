@@ -122,7 +122,7 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     client->options = options;
     client->forks = fork_count();
     list_init(&client->watches);
-    list_init(&client->pursuits);
+    list_init(&client->repeated_finds);
     list_init(&client->paused_calls);
     facts_init(&client->facts);
     registration_init(&client->registration, client);
@@ -188,7 +188,7 @@ static void on_leave(struct job *job)
     qvt_client *client = LIST_ENTRY(job, struct qvt_client, leaving);
     client->is_leaving = true;
     watch_close_all(client);
-    pursuit_end_all(client);
+    repeated_finds_end_all(client);
     registration_stop(&client->registration);
     remote_call_cancel_paused(client);
 

@@ -42,21 +42,21 @@ static qvt_status on_answer(struct unary *unary, qvt_slice answer, qvt_error *er
 
 static void on_end(struct unary *unary, const qvt_error *error)
 {
-    struct id_owner_call *inquiry = LIST_ENTRY(unary, struct id_owner_call, unary);
-    *inquiry->error = *error;
-    uv_sem_post(&inquiry->is_answered);
+    struct id_owner_call *call = LIST_ENTRY(unary, struct id_owner_call, unary);
+    *call->error = *error;
+    uv_sem_post(&call->is_answered);
 }
 
 static void on_start(struct job *job)
 {
-    struct id_owner_call *inquiry = LIST_ENTRY(job, struct id_owner_call, job);
-    ask(&inquiry->unary, inquiry->client, inquiry->silo_id, inquiry->timeout_ms, false);
+    struct id_owner_call *call = LIST_ENTRY(job, struct id_owner_call, job);
+    ask(&call->unary, call->client, call->silo_id, call->timeout_ms, false);
 }
 
 qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *silo_id, uint32_t timeout_ms,
                          qvt_error *error)
 {
-    struct id_owner_call inquiry = {
+    struct id_owner_call call = {
         .job.run = on_start,
         .unary = {.decode = on_answer, .on_done = on_end},
         .client = client,
@@ -67,10 +67,10 @@ qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *s
     };
     *out = (struct id_owner){.lives = false};
 
-    QVT_ASSERT(uv_sem_init(&inquiry.is_answered, 0) == 0);
-    loop_post(&client->loop, &inquiry.job);
-    uv_sem_wait(&inquiry.is_answered);
-    uv_sem_destroy(&inquiry.is_answered);
+    QVT_ASSERT(uv_sem_init(&call.is_answered, 0) == 0);
+    loop_post(&client->loop, &call.job);
+    uv_sem_wait(&call.is_answered);
+    uv_sem_destroy(&call.is_answered);
 
     return error->status == QVT_NOT_FOUND ? QVT_OK : error->status;
 }

@@ -188,9 +188,9 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
         has_load = true;
     }
 
-    const struct silo_heartbeat pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
-                                         registration->shares_instance ? 0 : report->number};
-    QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
+    const struct silo_heartbeat heartbeat = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
+                                             registration->shares_instance ? 0 : report->number};
+    QVT_TRY(silo_encode_heartbeat(out, &name, &heartbeat));
     if (client->homes != NULL) {
         QVT_TRY(client->homes->append_to_heartbeat(client->homes, out));
     }

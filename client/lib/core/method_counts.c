@@ -66,17 +66,17 @@ static void add_to_type(const struct method *method)
     }
 }
 
-static void clear_places(struct method_table *places)
+static void clear_table(struct method_table *table)
 {
-    while (places->count > 0) {
-        free(places->methods[--places->count]);
+    while (table->count > 0) {
+        free(table->methods[--table->count]);
     }
 }
 
 static void take_methods(struct method_hooks *hooks)
 {
     struct method_counts *all = LIST_ENTRY(hooks, struct method_counts, hooks);
-    clear_places(&all->taken);
+    clear_table(&all->taken);
 
     pthread_mutex_lock(&all->lock);
     all->taken = all->open;
@@ -133,8 +133,8 @@ static bool write_methods(pb_ostream_t *stream, const pb_field_t *field, void *c
 static void free_methods(struct method_hooks *hooks)
 {
     struct method_counts *all = LIST_ENTRY(hooks, struct method_counts, hooks);
-    clear_places(&all->taken);
-    clear_places(&all->open);
+    clear_table(&all->taken);
+    clear_table(&all->open);
     pthread_mutex_destroy(&all->lock);
     free(all);
 }

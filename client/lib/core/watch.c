@@ -471,7 +471,7 @@ struct ack_job {
     qvt_position position;
 };
 
-static void on_applied(struct job *job)
+static void on_ack_job(struct job *job)
 {
     struct ack_job *ack = LIST_ENTRY(job, struct ack_job, job);
     watch_stream_acknowledge(ack->watch, &ack->position);
@@ -489,7 +489,7 @@ qvt_status qvt_watch_acknowledge(qvt_watch *watch, const qvt_position *position)
         return QVT_NO_MEMORY;
     }
 
-    *ack = (struct ack_job){{.run = on_applied}, watch, *position};
+    *ack = (struct ack_job){{.run = on_ack_job}, watch, *position};
     loop_post(&watch->client->loop, &ack->job);
     return QVT_OK;
 }

@@ -35,9 +35,9 @@ static inline uint64_t since_ms(const _Atomic(uint32_t) *moment_ms, int64_t now_
 /* A sweep looks at all threads, so it waits for that many actors. */
 #define SWEEP_LEAST 64u
 
-static void free_actor(struct retired_object *retired)
+static void free_actor(struct retired_object *object)
 {
-    free(LIST_ENTRY(retired, struct qvt_actor, retired));
+    free(LIST_ENTRY(object, struct qvt_actor, retired_object));
 }
 
 /* Cuts the actor out of its chain. Other threads may meanwhile add actors, but only at the head. */
@@ -57,7 +57,7 @@ static void cut(_Atomic(qvt_actor *) *head, qvt_actor *actor)
 static void retire(qvt_activity *activity, qvt_actor *actor)
 {
     cut(&activity->buckets[actor->hash & (activity->bucket_count - 1)], actor);
-    retire_push(&activity->retired, &actor->retired, NULL, free_actor);
+    retire_push(&activity->retired, &actor->retired_object, NULL, free_actor);
     activity->unswept++;
 }
 
@@ -113,7 +113,7 @@ static void remove_ended_actors(qvt_activity *activity)
         struct retired_object *ended = atomic_exchange(&activity->ended, NULL);
         while (ended != NULL) {
             struct retired_object *next = ended->next;
-            retire(activity, LIST_ENTRY(ended, struct qvt_actor, retired));
+            retire(activity, LIST_ENTRY(ended, struct qvt_actor, retired_object));
             ended = next;
         }
 
@@ -132,8 +132,8 @@ static void remove_actor(qvt_actor *actor)
     qvt_activity *activity = actor->activity;
     struct retired_object *first = atomic_load(&activity->ended);
     do {
-        actor->retired.next = first;
-    } while (!atomic_compare_exchange_weak(&activity->ended, &first, &actor->retired));
+        actor->retired_object.next = first;
+    } while (!atomic_compare_exchange_weak(&activity->ended, &first, &actor->retired_object));
     remove_ended_actors(activity);
 }
 

@@ -34,8 +34,8 @@ struct qvt_actor {
     _Atomic(void *) data; /* the application's */
     struct actor_answers answers;
     union {
-        struct qvt_activity *activity; /* while somebody may have a handle */
-        struct retired_object retired; /* afterwards */
+        struct qvt_activity *activity;        /* while somebody may have a handle */
+        struct retired_object retired_object; /* afterwards */
     };
     char type[]; /* then the id */
 };

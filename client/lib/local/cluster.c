@@ -294,13 +294,13 @@ static struct local_silo *replace_silo(struct local_cluster *cluster, struct loc
 }
 
 /* Makes the records that the change will put. After NO_MEMORY none of them is left. */
-static qvt_status make_silos(struct local_change *change, const struct local_new_record *next, size_t count)
+static qvt_status make_silos(struct local_change *change, const struct local_new_record *new_record, size_t count)
 {
     char etag[POSITION_TEXT_MAX];
     (void)position_format(etag, change->position.revision, change->position.token);
 
     for (size_t i = 0; i < count; i++) {
-        qvt_silo_info info = *next[i].info;
+        qvt_silo_info info = *new_record[i].info;
         info.mod_revision = change->position.revision;
         info.etag = etag;
         if (new_silo(&change->puts[i].after, &info) != QVT_OK) {
@@ -310,15 +310,15 @@ static qvt_status make_silos(struct local_change *change, const struct local_new
             return QVT_NO_MEMORY;
         }
         change->puts[i].after->changed_us = clock_monotonic_us(clock_system());
-        memcpy(change->puts[i].after->instance_id, next[i].instance_id, INSTANCE_ID_BYTES);
+        memcpy(change->puts[i].after->instance_id, new_record[i].instance_id, INSTANCE_ID_BYTES);
     }
 
     change->put_count = count;
     return QVT_OK;
 }
 
-qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event, const struct local_new_record *next,
-                             size_t count, const struct local_silo **out)
+qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
+                             const struct local_new_record *new_record, size_t count, const struct local_silo **out)
 {
     struct local_change change = {
         .position = next_position(cluster), .event = event, .time_us = clock_wall_us(clock_system())};
@@ -327,7 +327,7 @@ qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event eve
         return QVT_NO_MEMORY;
     }
     cluster->entries = entries;
-    QVT_TRY(make_silos(&change, next, count));
+    QVT_TRY(make_silos(&change, new_record, count));
 
     for (size_t i = 0; i < count; i++) {
         struct local_silo *silo = change.puts[i].after;

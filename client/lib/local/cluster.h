@@ -127,7 +127,7 @@ struct local_new_record {
  * and etag. Only the first silo may be new. *out is the first record, borrowed until the next change. NO_MEMORY changes
  * nothing. */
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
-                                            const struct local_new_record *next, size_t count,
+                                            const struct local_new_record *new_record, size_t count,
                                             const struct local_silo **out);
 
 /* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer

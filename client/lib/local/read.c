@@ -50,7 +50,7 @@ static qvt_status read_find(struct local_request *request, qvt_find_request *out
 
     *pick = (struct pick_options){.is_on = message.pick};
     if (message.pick) {
-        pick->slot = found_slot(out, (uint32_t)entropy_u64(entropy_system()));
+        pick->slot = found_silos_slot(out, (uint32_t)entropy_u64(entropy_system()));
     }
     return QVT_OK;
 }
@@ -102,9 +102,9 @@ static qvt_status place(struct found_silos **out, const struct local_cluster *cl
         status = cached_cluster_refresh(&cached, type, &none);
     }
     if (status == QVT_OK && pick->is_on) {
-        status = found_pick(out, type->table, find, pick->slot, 0, error);
+        status = found_silos_pick(out, type->table, find, pick->slot, 0, error);
     } else if (status == QVT_OK) {
-        status = found_answer(out, type->table, find, error);
+        status = found_silos_answer(out, type->table, find, error);
     }
 
     cached_cluster_deinit(&cached);
@@ -137,19 +137,19 @@ qvt_status local_find(struct local_request *request)
     qvt_find_request find;
     qvt_position min_position;
     struct pick_options pick;
-    struct found_silos *found;
+    struct found_silos *silo_list;
     QVT_TRY(read_find(request, &find, &min_position, &pick));
     QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
-    QVT_TRY(place(&found, request->cluster, &find, &pick, request->error));
+    QVT_TRY(place(&silo_list, request->cluster, &find, &pick, request->error));
 
-    qvt_find_result result = {.found = found};
-    if (found->verdicts != NULL) {
-        found_locate(found, found_slot(&find, pick.slot), 0, &result);
+    qvt_find_result result = {.silo_list = silo_list};
+    if (silo_list->verdicts != NULL) {
+        found_silos_locate(silo_list, found_silos_slot(&find, pick.slot), 0, &result);
         result.has_home = qvt_slice_text(find.actor_id).len > 0;
     }
 
     qvt_status status = encode_result(request->answer, &result, &pick);
-    found_unref(found);
+    found_silos_unref(silo_list);
     return status;
 }
 

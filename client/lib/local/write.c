@@ -73,16 +73,16 @@ static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after
 static qvt_status commit(struct local_request *request, qvt_change_event event, const qvt_silo_info *info,
                          const uint8_t *instance_id, const struct local_new_record *displaced)
 {
-    struct local_new_record next[LOCAL_PUTS_MAX] = {{info, instance_id}};
+    struct local_new_record new_record[LOCAL_PUTS_MAX] = {{info, instance_id}};
     size_t count = 1;
     if (displaced != NULL) {
-        next[count++] = *displaced;
+        new_record[count++] = *displaced;
     }
 
     const struct local_entry *entry = local_cluster_find(request->cluster, info->silo_id);
     const struct local_silo *silo = entry == NULL ? NULL : entry->silo;
     if (silo == NULL || !is_unchanged(&silo->info, info)) {
-        QVT_TRY(local_cluster_put(request->cluster, event, next, count, &silo));
+        QVT_TRY(local_cluster_put(request->cluster, event, new_record, count, &silo));
     }
 
     /* The field has the same tag in the answers to all writes. */
@@ -206,18 +206,18 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
     other.displaced_by = info->silo_id;
     displaced->operator_scheduling = incarnation_of(displaced).operator_scheduling;
 
-    const struct local_new_record next = {&other, displaced->silo->instance_id};
-    return commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next);
+    const struct local_new_record new_record = {&other, displaced->silo->instance_id};
+    return commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &new_record);
 }
 
 static qvt_status offer_again(struct local_request *request, struct local_entry *entry, const struct local_silo **silo)
 {
     qvt_silo_info info = entry->silo->info;
-    const struct local_new_record next = {&info, entry->silo->instance_id};
+    const struct local_new_record new_record = {&info, entry->silo->instance_id};
     info.scheduling = (qvt_scheduling)address_scheduling_after(entry->operator_scheduling);
     info.suspect = false;
     info.displaced_by = "";
-    return local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo);
+    return local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &new_record, 1, silo);
 }
 
 static bool read_instance(pb_istream_t *stream, const pb_field_t *field, void **arg)
@@ -364,8 +364,8 @@ qvt_status local_heartbeat(struct local_request *request)
     if (verdict != HEALTH_UNCHANGED && silo->info.unhealthy != (verdict == HEALTH_UNHEALTHY)) {
         qvt_silo_info info = silo->info;
         info.unhealthy = verdict == HEALTH_UNHEALTHY;
-        const struct local_new_record next = {&info, silo->instance_id};
-        QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_HEALTH, &next, 1, &silo));
+        const struct local_new_record new_record = {&info, silo->instance_id};
+        QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_HEALTH, &new_record, 1, &silo));
     }
 
     if (is_displaced(entry)) {

@@ -577,8 +577,8 @@ struct open_job {
 
 static void on_open(struct job *job)
 {
-    struct open_job *opening = LIST_ENTRY(job, struct open_job, job);
-    struct homes *homes = opening->homes;
+    struct open_job *open_job = LIST_ENTRY(job, struct open_job, job);
+    struct homes *homes = open_job->homes;
     qvt_client *client = homes->client;
     qvt_error error;
     qvt_error_clear(&error);
@@ -597,17 +597,17 @@ static void on_open(struct job *job)
     if (local_cluster_of(&client->link) != NULL) {
         (void)!local_homes_take(local_cluster_of(&client->link), &homes->options, &error);
     } else if (identity_new(&homes->identity, &error) == QVT_OK) {
-        (void)!chunks_listen(homes, opening->silo_address, &error);
+        (void)!chunks_listen(homes, open_job->silo_address, &error);
     }
 
-    call_end(&opening->call, &error, NULL);
+    call_end(&open_job->call, &error, NULL);
 }
 
 static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_error *error)
 {
     const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, report_reached,
                                        peers_give_back, note_call, homes};
-    struct open_job opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
+    struct open_job open_job = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;
     options.error = error;
 
@@ -616,11 +616,11 @@ static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the slots of the homed types");
     }
 
-    QVT_TRY(call_begin(&opening.call, homes->client, &options, true));
-    call_prepare(&opening.call);
+    QVT_TRY(call_begin(&open_job.call, homes->client, &options, true));
+    call_prepare(&open_job.call);
     homes->is_running = true;
-    loop_post(&homes->client->loop, &opening.job);
-    return call_wait(&opening.call, QVT_OK);
+    loop_post(&homes->client->loop, &open_job.job);
+    return call_wait(&open_job.call, QVT_OK);
 }
 
 static qvt_status open_lock_file(struct homes *homes, qvt_error *error)

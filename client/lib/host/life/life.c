@@ -239,8 +239,8 @@ struct silence_job {
 
 static void on_silence(struct job *job)
 {
-    struct silence_job *silencing = LIST_ENTRY(job, struct silence_job, job);
-    qvt_silo *silo = silencing->silo;
+    struct silence_job *silence_job = LIST_ENTRY(job, struct silence_job, job);
+    qvt_silo *silo = silence_job->silo;
     silo->user.on_silo_state = NULL;
     silo->user.on_log = NULL;
     silo->user.on_lease_lost = NULL;
@@ -248,17 +248,17 @@ static void on_silence(struct job *job)
     silo->user.on_drain = NULL;
 
     registration_stop(&silo->client->registration);
-    uv_sem_post(&silencing->is_done);
+    uv_sem_post(&silence_job->is_done);
 }
 
 /* Unfinished deactivations still need the client. But it calls the application no more, and renews no lease. */
 static void silence_client(qvt_silo *silo)
 {
-    struct silence_job silencing = {.job.run = on_silence, .silo = silo};
-    QVT_ASSERT(uv_sem_init(&silencing.is_done, 0) == 0);
-    loop_post(&silo->client->loop, &silencing.job);
-    uv_sem_wait(&silencing.is_done);
-    uv_sem_destroy(&silencing.is_done);
+    struct silence_job silence_job = {.job.run = on_silence, .silo = silo};
+    QVT_ASSERT(uv_sem_init(&silence_job.is_done, 0) == 0);
+    loop_post(&silo->client->loop, &silence_job.job);
+    uv_sem_wait(&silence_job.is_done);
+    uv_sem_destroy(&silence_job.is_done);
     qvt_client_set_activity(silo->client, NULL);
 }
 

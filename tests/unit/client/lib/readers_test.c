@@ -12,7 +12,7 @@ static unsigned freed;
 
 /* As a query of the cache: it has a counter. */
 struct query {
-    struct retired_object retired;
+    struct retired_object retired_object;
     uint32_t counter;
 };
 
@@ -22,9 +22,9 @@ static void give_back(struct query *query)
     free(query);
 }
 
-static void free_query(struct retired_object *retired)
+static void free_query(struct retired_object *object)
 {
-    give_back(LIST_ENTRY(retired, struct query, retired));
+    give_back(LIST_ENTRY(object, struct query, retired_object));
     freed++;
 }
 
@@ -46,7 +46,7 @@ static void query_that_outlives_its_owner_is_freed_by_the_next_sweep(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(reader);
     freed = 0;
     reader_enter(reader);
-    retire_push(&list, &query->retired, NULL, free_query);
+    retire_push(&list, &query->retired_object, NULL, free_query);
     retire_abandon(&list);
     EXPECT_EQUAL(freed, 0);
     reader_leave(reader);
@@ -65,12 +65,12 @@ static void abandoning_a_retire_list_frees_earlier_abandoned_lists(void)
     freed = 0;
 
     reader_enter(reader);
-    retire_push(&first, &queries[0]->retired, NULL, free_query);
+    retire_push(&first, &queries[0]->retired_object, NULL, free_query);
     retire_abandon(&first);
     reader_leave(reader);
 
     reader_enter(reader);
-    retire_push(&second, &queries[1]->retired, NULL, free_query);
+    retire_push(&second, &queries[1]->retired_object, NULL, free_query);
     retire_abandon(&second);
     EXPECT_EQUAL(freed, 1);
 

@@ -250,7 +250,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     static enum proto_drop_reason drops[HOSTS_MAX];
     const struct mirror_host *sorted[HOSTS_MAX];
     struct placement_rules rules;
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     qvt_error error;
     uint32_t chosen, dropped = 0;
     enum proto_empty_reason empty;
@@ -272,12 +272,13 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     EXPECT_COMPARE_FATAL(count, <=, HOSTS_MAX);
     (void)mirror_policy_for(mirror, wanted.actor_type, &rules);
     out[0] = '\0';
-    if (placement_request_read(&asked, &wanted, &rules, known == NULL ? NULL : &known->placement, &error) != QVT_OK) {
+    if (placement_request_read(&parsed_query, &wanted, &rules, known == NULL ? NULL : &known->placement, &error) !=
+        QVT_OK) {
         tell_error(out, size, &error);
         return;
     }
     mirror_candidates(mirror, wanted.actor_type, candidates, hosts);
-    placement_answer(&asked.query, candidates, count, order, drops, &chosen, &empty);
+    placement_answer(&parsed_query.query, candidates, count, order, drops, &chosen, &empty);
     for (uint32_t i = 0; i < chosen; i++) {
         const struct mirror_host *host = &hosts[order[i]];
         char version[160];
@@ -286,10 +287,10 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
                  host->silo->unhealthy ? "!" : "");
         append(out, size, "", host->silo->id, version, host->silo->incarnation);
     }
-    bool is_other = placement_is_other_version(&asked.query, candidates, order, chosen);
+    bool is_other = placement_is_other_version(&parsed_query.query, candidates, order, chosen);
     moved += is_other;
     const struct placement_build *build = chosen > 0 ? candidates[order[0]].build : NULL;
-    by_build += asked.query.has_slot && build != NULL && build->slots % ROLLOUT_SLOTS != 0;
+    by_build += parsed_query.query.has_slot && build != NULL && build->slots % ROLLOUT_SLOTS != 0;
     append(out, size, "=", qvt_slice_text("empty"), is_other ? "other" : "", (uint64_t)empty);
     for (uint32_t i = 0; request->explain && i < count; i++) {
         if (drops[i] != DROP_REASON_UNSPECIFIED) {
@@ -311,7 +312,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
 static qvt_status find(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                        qvt_error *error)
 {
-    QVT_TRY(found_answer(out, table, request, error));
+    QVT_TRY(found_silos_answer(out, table, request, error));
     if (pick(2) == 0) {
         return QVT_OK;
     }
@@ -320,34 +321,34 @@ static qvt_status find(struct found_silos **out, struct type_table *table, const
     while (table->groups != NULL && table->groups->of_slot[first] != table->groups->of_slot[slot]) {
         first++;
     }
-    found_unref(*out);
-    return found_answer_for(out, table, request, first);
+    found_silos_unref(*out);
+    return found_silos_answer_for(out, table, request, first);
 }
 
 static void ask_cached_cluster(const struct cached_cluster *cached, const qvt_find_request *request, char *out,
                                size_t size)
 {
-    struct found_silos *found;
+    struct found_silos *silo_list;
     qvt_error error;
     out[0] = '\0';
-    if (find(&found, cached_cluster_type(cached, request->actor_type)->table, request, &error) != QVT_OK) {
+    if (find(&silo_list, cached_cluster_type(cached, request->actor_type)->table, request, &error) != QVT_OK) {
         tell_error(out, size, &error);
         return;
     }
-    for (size_t i = 0; i < found->count; i++) {
-        const qvt_found_silo *silo = &found->silos[i];
+    for (size_t i = 0; i < silo_list->count; i++) {
+        const qvt_found_silo *silo = &silo_list->silos[i];
         char version[160];
         snprintf(version, sizeof version, "%s%s%s", silo->version, silo->suspect ? "?" : "",
                  silo->unhealthy ? "!" : "");
         append(out, size, "", qvt_slice_text(silo->silo_id), version, silo->incarnation);
     }
-    append(out, size, "=", qvt_slice_text("empty"), found->is_other_version ? "other" : "",
-           (uint64_t)found->empty_reason);
-    for (size_t i = 0; i < found->dropped_count; i++) {
-        const qvt_dropped_silo *silo = &found->dropped[i];
+    append(out, size, "=", qvt_slice_text("empty"), silo_list->is_other_version ? "other" : "",
+           (uint64_t)silo_list->empty_reason);
+    for (size_t i = 0; i < silo_list->dropped_count; i++) {
+        const qvt_dropped_silo *silo = &silo_list->dropped[i];
         append(out, size, "-", qvt_slice_text(silo->silo_id), silo->version, (uint64_t)silo->reason);
     }
-    found_unref(found);
+    found_silos_unref(silo_list);
 }
 
 /* The pick of one slot against the prepared routes of all slots. */
@@ -355,13 +356,13 @@ static void compare_picks(const struct cached_cluster *cached, qvt_find_request 
 {
     struct found_silos *one, *all;
     struct type_table *table = cached_cluster_type(cached, request.actor_type)->table;
-    const uint32_t slot = found_slot(&request, pick(ROLLOUT_SLOTS));
+    const uint32_t slot = found_silos_slot(&request, pick(ROLLOUT_SLOTS));
     request.limit = 0;
-    if (found_pick(&one, table, &request, slot, 0, NULL) != QVT_OK) {
+    if (found_silos_pick(&one, table, &request, slot, 0, NULL) != QVT_OK) {
         return;
     }
 
-    EXPECT_EQUAL_FATAL(found_pick_all(&all, table, &request, 0), QVT_OK);
+    EXPECT_EQUAL_FATAL(found_silos_pick_all(&all, table, &request, 0), QVT_OK);
     const struct route *route = &all->routes[slot];
     EXPECT_EQUAL_FATAL(one->count, route->count);
     EXPECT_EQUAL((int)one->empty_reason, (int)route->empty);
@@ -369,8 +370,8 @@ static void compare_picks(const struct cached_cluster *cached, qvt_find_request 
     for (size_t i = 0; i < one->count; i++) {
         EXPECT_TEXT(one->silos[i].silo_id, all->silos[route->silos[i]].silo_id);
     }
-    found_unref(one);
-    found_unref(all);
+    found_silos_unref(one);
+    found_silos_unref(all);
 }
 
 static void compare_answers(unsigned cases)

@@ -284,12 +284,12 @@ static void expect_same_picks(const struct found_silos *shared, const struct fou
 /* The first silo is the client's own one. NULL: the request is invalid with the type's rules. */
 static struct found_silos *compute_routes(struct type_table *table, qvt_find_request request)
 {
-    struct found_silos *found;
+    struct found_silos *silo_list;
     request.actor_type = table->actor_type;
-    if (found_pick_all(&found, table, &request, 1) != QVT_OK) {
+    if (found_silos_pick_all(&silo_list, table, &request, 1) != QVT_OK) {
         return NULL;
     }
-    return found;
+    return silo_list;
 }
 
 /* Lets Cart share the routes of Order, and compares them with its own. False: the request is invalid. */
@@ -303,12 +303,12 @@ static bool compare_shared_routes(const struct cluster *cluster, const qvt_find_
     }
 
     struct found_silos *shared;
-    EXPECT_EQUAL_FATAL(found_share(&shared, of_order, cluster->tables[CART]), QVT_OK);
-    found_unref(of_order);
+    EXPECT_EQUAL_FATAL(found_silos_share(&shared, of_order, cluster->tables[CART]), QVT_OK);
+    found_silos_unref(of_order);
     expect_same_picks(shared, alone);
 
-    found_unref(shared);
-    found_unref(alone);
+    found_silos_unref(shared);
+    found_silos_unref(alone);
     return true;
 }
 
