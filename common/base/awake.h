@@ -18,13 +18,13 @@ struct awake_clock {
 
 /* Returns `now` minus the time in which the program did not run. gap: AWAKE_GAP_MS in the clock's unit. If the last
  * reading is longer ago than the gap, all time since then is lost. */
-static inline int64_t awake_time(struct awake_clock *awake, int64_t now, int64_t gap)
+static inline int64_t awake_time(struct awake_clock *awake_clock, int64_t now, int64_t gap)
 {
-    if (awake->seen != 0 && now - awake->seen > gap) {
-        awake->lost += now - awake->seen;
+    if (awake_clock->seen != 0 && now - awake_clock->seen > gap) {
+        awake_clock->lost += now - awake_clock->seen;
     }
-    awake->seen = now;
-    return now - awake->lost;
+    awake_clock->seen = now;
+    return now - awake_clock->lost;
 }
 
 #endif

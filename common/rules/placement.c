@@ -376,8 +376,9 @@ static uint32_t keep_builds(const struct placement_query *query, const struct pl
     return drop_last_resorts(&judge, candidates, order, remove_dropped_silos(order, count, drops), drops);
 }
 
-/* `actor_version` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the other
- * versions. It ignores silos that name a service, because their build decides. Returns how many silos are left. */
+/* `actor_version` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the
+ * other versions. It ignores silos that name a service, because their build decides. Returns how many silos are
+ * left. */
 static uint32_t keep_actor_version(const struct semver *actor_version, const struct placement_candidate *candidates,
                                    uint32_t *order, uint32_t count, enum proto_drop_reason *drops)
 {
@@ -504,7 +505,7 @@ bool placement_is_tie_but_for_versions(const struct placement_query *query, cons
                                        const struct placement_candidate *b)
 {
     const struct placement_order rule = order_of(query, NULL);
-    return placement_order_turns(&rule, a, b) == 0 && a->unhealthy == b->unhealthy;
+    return placement_order_ranks(&rule, a, b) == 0 && a->unhealthy == b->unhealthy;
 }
 
 void placement_answer(const struct placement_query *query, const struct placement_candidate *candidates, uint32_t count,

@@ -41,59 +41,59 @@ bool placement_was_rolled_back(const struct placement_state *state, const struct
 }
 
 /* The rank that rollouts give a version. Lower ranks come first. */
-enum version_rank { TURN_CURRENT, TURN_ANY, TURN_TARGET, TURN_THIRD, TURN_ROLLED_BACK };
+enum version_rank { RANK_CURRENT, RANK_ANY, RANK_TARGET, RANK_THIRD, RANK_ROLLED_BACK };
 
-static enum version_rank first_turn(const struct placement_order *order)
+static enum version_rank first_rank(const struct placement_order *order)
 {
-    return order->prefers_current ? TURN_CURRENT : TURN_ANY;
+    return order->prefers_current ? RANK_CURRENT : RANK_ANY;
 }
 
-static enum version_rank turn_of_version(const struct placement_order *order, const struct semver *version)
+static enum version_rank rank_of_version(const struct placement_order *order, const struct semver *version)
 {
     const struct placement_state *state = order->state;
     if (state == NULL || placement_is(state->current, version)) {
-        return first_turn(order);
+        return first_rank(order);
     }
 
     bool has_rollout = placement_has_rollout(state);
     if (has_rollout && placement_is(state->target, version)) {
-        return TURN_TARGET;
+        return RANK_TARGET;
     }
     if (placement_was_rolled_back(state, version)) {
-        return TURN_ROLLED_BACK;
+        return RANK_ROLLED_BACK;
     }
-    return has_rollout ? TURN_THIRD : TURN_ANY;
+    return has_rollout ? RANK_THIRD : RANK_ANY;
 }
 
-static enum version_rank turn_of_build(const struct placement_order *order, const struct placement_build *build)
+static enum version_rank rank_of_build(const struct placement_order *order, const struct placement_build *build)
 {
     if (build == NULL || order->has_actor || placement_build_is_current(build)) {
-        return first_turn(order);
+        return first_rank(order);
     }
     if (build->is_target || build->standing == STANDING_PROVEN) {
-        return build->is_target ? TURN_TARGET : TURN_ANY;
+        return build->is_target ? RANK_TARGET : RANK_ANY;
     }
-    return build->standing == STANDING_REJECTED ? TURN_ROLLED_BACK : TURN_THIRD;
+    return build->standing == STANDING_REJECTED ? RANK_ROLLED_BACK : RANK_THIRD;
 }
 
-static enum version_rank find_turn(const struct placement_order *order, const struct placement_candidate *silo)
+static enum version_rank find_rank(const struct placement_order *order, const struct placement_candidate *silo)
 {
-    enum version_rank of_build = turn_of_build(order, silo->build);
+    enum version_rank of_build = rank_of_build(order, silo->build);
     if (!placement_uses_type_state(silo)) {
         return of_build;
     }
 
-    enum version_rank of_version = turn_of_version(order, silo->version);
+    enum version_rank of_version = rank_of_version(order, silo->version);
     return (enum version_rank)max_u32(of_build, of_version);
 }
 
-int placement_order_turns(const struct placement_order *order, const struct placement_candidate *x,
+int placement_order_ranks(const struct placement_order *order, const struct placement_candidate *x,
                           const struct placement_candidate *y)
 {
     if (order->state == NULL && x->build == y->build) {
         return 0;
     }
-    return (int)find_turn(order, x) - (int)find_turn(order, y);
+    return (int)find_rank(order, x) - (int)find_rank(order, y);
 }
 
 static int compare_versions(const struct placement_order *order, const struct placement_candidate *x,
@@ -111,7 +111,7 @@ static int compare_versions(const struct placement_order *order, const struct pl
 int placement_order_versions(const struct placement_order *order, const struct placement_candidate *x,
                              const struct placement_candidate *y)
 {
-    int difference = placement_order_turns(order, x, y);
+    int difference = placement_order_ranks(order, x, y);
     if (difference != 0) {
         return difference;
     }
@@ -126,7 +126,7 @@ int placement_order_kinds(const struct placement_order *order, const struct plac
 
     int difference = 0;
     if (!same_version || x->build != y->build) {
-        difference = placement_order_turns(order, x, y);
+        difference = placement_order_ranks(order, x, y);
     }
     if (difference == 0) {
         difference = (int)x->unhealthy - (int)y->unhealthy;

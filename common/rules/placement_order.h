@@ -14,10 +14,10 @@ struct placement_order {
 };
 
 /* Compares two silos by what rollouts say of their versions and builds. The result is < 0 if x comes first. */
-int placement_order_turns(const struct placement_order *order, const struct placement_candidate *x,
+int placement_order_ranks(const struct placement_order *order, const struct placement_candidate *x,
                           const struct placement_candidate *y);
 
-/* Compares as placement_order_turns, and then by version: < 0 if x comes first, 0 for equal precedence. */
+/* Compares as placement_order_ranks, and then by version: < 0 if x comes first, 0 for equal precedence. */
 int placement_order_versions(const struct placement_order *order, const struct placement_candidate *x,
                              const struct placement_candidate *y);
 

@@ -75,8 +75,9 @@ struct chosen_silos {
     bool has_several_services;
 };
 
-static struct chosen_silos ranking_of(const struct placement_query *query, const struct placement_candidate *candidates,
-                                      const uint32_t *order, uint32_t count)
+static struct chosen_silos chosen_silos_of(const struct placement_query *query,
+                                           const struct placement_candidate *candidates, const uint32_t *order,
+                                           uint32_t count)
 {
     /* A find offers one build of each service for a slot. Silos without a service count as one more service. */
     uint32_t same = 0;
@@ -87,17 +88,17 @@ static struct chosen_silos ranking_of(const struct placement_query *query, const
 }
 
 /* The place of the first silo that is worse than the one at `from`. */
-static uint32_t end_of_tie(const struct chosen_silos *ranking, uint32_t from)
+static uint32_t end_of_tie(const struct chosen_silos *silos, uint32_t from)
 {
     /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
      * them. */
     bool (*const is_tie)(const struct placement_query *, const struct placement_candidate *,
                          const struct placement_candidate *) =
-        ranking->has_several_services ? placement_is_tie_but_for_versions : placement_is_tie;
-    const struct placement_candidate *first = &ranking->candidates[ranking->order[from]];
+        silos->has_several_services ? placement_is_tie_but_for_versions : placement_is_tie;
+    const struct placement_candidate *first = &silos->candidates[silos->order[from]];
 
     uint32_t to = from + 1;
-    while (to < ranking->count && is_tie(ranking->query, first, &ranking->candidates[ranking->order[to]])) {
+    while (to < silos->count && is_tie(silos->query, first, &silos->candidates[silos->order[to]])) {
         to++;
     }
     return to;
@@ -107,12 +108,12 @@ static uint32_t end_of_tie(const struct chosen_silos *ranking, uint32_t from)
 
 /* Of the equally good silos from order[from] to before order[to], moves those to the front that ask first for the slot.
  * Stops at the place `end`. */
-static void order_tie(const struct chosen_silos *ranking, uint32_t *order, uint32_t from, uint32_t to, uint32_t end)
+static void order_tie(const struct chosen_silos *silos, uint32_t *order, uint32_t from, uint32_t to, uint32_t end)
 {
     uint32_t turns[ROUTE_CHOICE_MAX]; /* by the round, and within a round by the place in the find */
     for (uint32_t i = from; i < to; i++) {
-        const uint64_t key = routes_key(ranking->candidates[order[i]].silo_id);
-        turns[i] = round_of_wish(key, ranking->query->slot) * ROUTE_CHOICE_MAX + i;
+        const uint64_t key = routes_key(silos->candidates[order[i]].silo_id);
+        turns[i] = round_of_wish(key, silos->query->slot) * ROUTE_CHOICE_MAX + i;
     }
 
     for (uint32_t place = from; place < min_u32(to, end); place++) {
@@ -133,15 +134,15 @@ static void order_tie(const struct chosen_silos *ranking, uint32_t *order, uint3
 uint32_t routes_order(const struct placement_query *query, const struct placement_candidate *candidates,
                       uint32_t *order, uint32_t count)
 {
-    const struct chosen_silos ranking = ranking_of(query, candidates, order, count);
+    const struct chosen_silos silos = chosen_silos_of(query, candidates, order, count);
     uint32_t length = min_u32(count, ROUTE_SILOS_MAX);
     if (query->limit > 0) {
         length = min_u32(length, query->limit);
     }
 
     for (uint32_t from = 0, to; from < length; from = to) {
-        to = end_of_tie(&ranking, from);
-        order_tie(&ranking, order, from, to, length);
+        to = end_of_tie(&silos, from);
+        order_tie(&silos, order, from, to, length);
     }
     return length;
 }
@@ -208,9 +209,9 @@ static void route_group(struct routes_builder *builder, uint32_t first)
         }
     }
 
-    const struct chosen_silos ranking = ranking_of(&builder->query, candidates, order, chosen);
+    const struct chosen_silos silos = chosen_silos_of(&builder->query, candidates, order, chosen);
     for (uint32_t from = 0, to; from < chosen && room > 0; from = to) {
-        to = end_of_tie(&ranking, from);
+        to = end_of_tie(&silos, from);
         for (uint32_t i = from; i < to; i++) {
             builder->keys[i] = routes_key(candidates[order[i]].silo_id);
         }

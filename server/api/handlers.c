@@ -51,12 +51,12 @@ qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method 
 qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
 {
     struct api *api = data;
-    const struct presented_credentials shown = {
+    const struct presented_credentials credentials = {
         .authorization = qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), "authorization"),
         .names = qvt_rpc_server_call_peer_names(call),
         .peer = qvt_rpc_server_call_peer(call),
     };
-    return authorizer_identify(api->options.authorizer, method, &shown, &qvt_rpc_server_call_unary(call)->caller,
+    return authorizer_identify(api->options.authorizer, method, &credentials, &qvt_rpc_server_call_unary(call)->caller,
                                error);
 }
 

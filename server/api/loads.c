@@ -261,7 +261,7 @@ static uint32_t count_rejected_homes(const struct mirror *mirror, qvt_slice acto
     uint32_t count = 0;
     if (mirror_type_has_homes(mirror, actor_type) && mirror_homes_new(&homes, mirror, actor_type) == QVT_OK) {
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-            const struct home_silo *holder = home_scene_find(&homes->scene, homes->slots[i].holder);
+            const struct home_silo *holder = home_plan_find_silo(&homes->plan_input, homes->slots[i].holder);
             count += holder != NULL && holder->role < HOME_ENDED && holder->rank == HOME_ROLLED_BACK;
         }
     }

@@ -64,7 +64,7 @@ struct server {
     struct entropy_pool entropy;
     qvt_rpc_runtime *runtime;
     qvt_rpc_server *grpc;
-    struct standard_services standard;
+    struct standard_services standard_services;
     struct health_port health_port;
     struct gateway *gateway;
     qvt_rpc_tls *tls;      /* NULL: cleartext */
@@ -93,7 +93,7 @@ static void update_health(void *data)
 {
     struct server *server = data;
     bool answers = server->ready && !server->leaving;
-    standard_set_health(&server->standard, answers, answers && api_is_writable(server->api));
+    standard_services_set_health(&server->standard_services, answers, answers && api_is_writable(server->api));
 }
 
 static void release_port(struct server *server)
@@ -225,7 +225,7 @@ static void drain(struct server *server, uint32_t grace_ms)
     if (server->gateway != NULL) {
         gateway_drain(server->gateway);
     }
-    standard_drain(&server->standard);
+    standard_services_drain(&server->standard_services);
     health_port_close(&server->health_port, grace_ms);
 
     /* Clients first learn that the connection takes no new calls. So they connect elsewhere when their streams end. */
@@ -418,13 +418,15 @@ static qvt_status start_grpc(struct server *server, qvt_error *error)
     options.on_headers = server->authorizer == NULL ? NULL : api_on_headers;
     options.data = server->api;
     if (qvt_rpc_server_new(&server->grpc, server->runtime, &options) != QVT_OK ||
-        api_serve(server->api, server->grpc) != QVT_OK || standard_start(&server->standard, server->grpc) != QVT_OK) {
+        api_serve(server->api, server->grpc) != QVT_OK ||
+        standard_services_start(&server->standard_services, server->grpc) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     qvt_rpc_server_use_tls(server->grpc, server->tls);
 
     QVT_TRY(hold_or_open_port(server, error));
-    return health_port_open(&server->health_port, server->runtime, server->standard.health, server->settings, error);
+    return health_port_open(&server->health_port, server->runtime, server->standard_services.health, server->settings,
+                            error);
 }
 
 static qvt_status start_http(struct server *server, qvt_error *error)
@@ -553,7 +555,7 @@ static qvt_status run(struct server *server, qvt_error *error)
     release_port(server);
     qvt_rpc_server_free(server->grpc);
     health_port_free(&server->health_port);
-    standard_free(&server->standard);
+    standard_services_free(&server->standard_services);
     qvt_rpc_runtime_free(server->runtime);
     uv_run(&server->loop, UV_RUN_DEFAULT);
     return error->status;

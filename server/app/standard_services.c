@@ -6,58 +6,58 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "server/app/listening.h"
 
-static qvt_status set_health(const struct standard_services *standard, const char *service, bool serves)
+static qvt_status set_health(const struct standard_services *services, const char *service, bool serves)
 {
-    return qvt_rpc_health_set(standard->health, service, serves ? QVT_RPC_HEALTH_SERVING : QVT_RPC_HEALTH_NOT_SERVING);
+    return qvt_rpc_health_set(services->health, service, serves ? QVT_RPC_HEALTH_SERVING : QVT_RPC_HEALTH_NOT_SERVING);
 }
 
-static qvt_status set_health_of_all_services(const struct standard_services *standard)
+static qvt_status set_health_of_all_services(const struct standard_services *services)
 {
-    QVT_TRY(set_health(standard, "", standard->answers));
-    QVT_TRY(set_health(standard, quark_version_v1_version_tracker.name, standard->answers));
-    return set_health(standard, "writes", standard->writes);
+    QVT_TRY(set_health(services, "", services->answers));
+    QVT_TRY(set_health(services, quark_version_v1_version_tracker.name, services->answers));
+    return set_health(services, "writes", services->writes);
 }
 
-static qvt_status start_reflection(struct standard_services *standard, qvt_rpc_server *server)
+static qvt_status start_reflection(struct standard_services *services, qvt_rpc_server *server)
 {
-    QVT_TRY(qvt_rpc_reflection_new(&standard->reflection));
-    QVT_TRY(qvt_rpc_reflection_add(standard->reflection, &quark_version_v1_version_tracker_proto));
-    QVT_TRY(qvt_rpc_reflection_add(standard->reflection, &google_rpc_error_details_proto));
-    QVT_TRY(qvt_rpc_reflection_add_health(standard->reflection));
-    return qvt_rpc_reflection_serve(standard->reflection, server);
+    QVT_TRY(qvt_rpc_reflection_new(&services->reflection));
+    QVT_TRY(qvt_rpc_reflection_add(services->reflection, &quark_version_v1_version_tracker_proto));
+    QVT_TRY(qvt_rpc_reflection_add(services->reflection, &google_rpc_error_details_proto));
+    QVT_TRY(qvt_rpc_reflection_add_health(services->reflection));
+    return qvt_rpc_reflection_serve(services->reflection, server);
 }
 
-qvt_status standard_start(struct standard_services *standard, qvt_rpc_server *server)
+qvt_status standard_services_start(struct standard_services *services, qvt_rpc_server *server)
 {
-    QVT_TRY(qvt_rpc_health_new(&standard->health));
-    QVT_TRY(set_health_of_all_services(standard));
-    QVT_TRY(qvt_rpc_health_serve(standard->health, server));
-    return start_reflection(standard, server);
+    QVT_TRY(qvt_rpc_health_new(&services->health));
+    QVT_TRY(set_health_of_all_services(services));
+    QVT_TRY(qvt_rpc_health_serve(services->health, server));
+    return start_reflection(services, server);
 }
 
-void standard_set_health(struct standard_services *standard, bool answers, bool writes)
+void standard_services_set_health(struct standard_services *services, bool answers, bool writes)
 {
-    if (answers == standard->answers && writes == standard->writes) {
+    if (answers == services->answers && writes == services->writes) {
         return;
     }
 
-    standard->answers = answers;
-    standard->writes = writes;
-    qvt_status status = set_health_of_all_services(standard);
+    services->answers = answers;
+    services->writes = writes;
+    qvt_status status = set_health_of_all_services(services);
     QVT_ASSERT(status == QVT_OK); /* only new services need memory */
 }
 
-void standard_drain(struct standard_services *standard)
+void standard_services_drain(struct standard_services *services)
 {
-    if (standard->health != NULL) {
-        qvt_rpc_health_shutdown(standard->health);
+    if (services->health != NULL) {
+        qvt_rpc_health_shutdown(services->health);
     }
 }
 
-void standard_free(struct standard_services *standard)
+void standard_services_free(struct standard_services *services)
 {
-    qvt_rpc_health_free(standard->health);
-    qvt_rpc_reflection_free(standard->reflection);
+    qvt_rpc_health_free(services->health);
+    qvt_rpc_reflection_free(services->reflection);
 }
 
 /* ---- --health-listen ---- */

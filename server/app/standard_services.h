@@ -6,7 +6,7 @@
 #include "qvt/rpc/reflection.h"
 #include "server/app/settings.h"
 
-/* Zeroed before standard_start. */
+/* Zeroed before standard_services_start. */
 struct standard_services {
     qvt_rpc_health *health;
     qvt_rpc_reflection *reflection;
@@ -14,18 +14,19 @@ struct standard_services {
     bool writes;
 };
 
-/* Adds both services to the server. Nothing is healthy yet. NO_MEMORY. Call standard_free even after an error. */
-QVT_MUST_CHECK qvt_status standard_start(struct standard_services *standard, qvt_rpc_server *server);
+/* Adds both services to the server. Nothing is healthy yet. NO_MEMORY. Call standard_services_free even after an
+ * error. */
+QVT_MUST_CHECK qvt_status standard_services_start(struct standard_services *services, qvt_rpc_server *server);
 
 /* Says whether the tracker answers (the health services "" and quark.version.v1.VersionTracker) and whether it takes
  * writes ("writes"). Cheap if nothing has changed. */
-void standard_set_health(struct standard_services *standard, bool answers, bool writes);
+void standard_services_set_health(struct standard_services *services, bool answers, bool writes);
 
-/* Says that the server is about to stop. May be called before standard_start. */
-void standard_drain(struct standard_services *standard);
+/* Says that the server is about to stop. May be called before standard_services_start. */
+void standard_services_drain(struct standard_services *services);
 
 /* Call this after the gRPC server is freed. */
-void standard_free(struct standard_services *standard);
+void standard_services_free(struct standard_services *services);
 
 /* ---- --health-listen: a port with the health service alone, without TLS and tokens ---- */
 

@@ -16,9 +16,9 @@ static int64_t monotonic_us(void *data)
 
 const struct clock *standstill_clock(void)
 {
-    static _Thread_local struct awake_clock awake;
+    static _Thread_local struct awake_clock awake_clock;
     static _Thread_local struct clock clock;
-    clock = (struct clock){wall_us, monotonic_us, &awake};
+    clock = (struct clock){wall_us, monotonic_us, &awake_clock};
     return &clock;
 }
 

@@ -123,7 +123,7 @@ static void *alloc_in_arena(void *data, size_t size)
 /* The parameters of the functions that read a request. */
 struct request_reader {
     struct request *request;
-    struct json_reader reader;
+    struct json_reader json;
     ProtobufCMessage *message;
 };
 
@@ -139,33 +139,33 @@ static qvt_status refuse_body_of_read(const struct request *request, qvt_error *
 }
 
 /* The route of a DELETE has no body. If one comes anyway, it is read, because it may have an if_match. */
-static qvt_status read_body(struct request_reader *reading, const struct json_route *route)
+static qvt_status read_body(struct request_reader *reader, const struct json_route *route)
 {
-    struct request *request = reading->request;
+    struct request *request = reader->request;
     const struct json_message_type *type = request->binding->request;
     struct json_value *body = NULL;
-    protobuf_c_message_init(type->descriptor, reading->message);
+    protobuf_c_message_init(type->descriptor, reader->message);
 
     if (route->verb == JSON_VERB_GET) {
-        return refuse_body_of_read(request, reading->reader.error);
+        return refuse_body_of_read(request, reader->json.error);
     }
     if (request->body.len == 0) {
         return QVT_OK;
     }
 
-    qvt_status status = json_reader_parse(&reading->reader, buf_slice(&request->body), &body);
+    qvt_status status = json_reader_parse(&reader->json, buf_slice(&request->body), &body);
     buf_deinit(&request->body);
     QVT_TRY(status);
 
-    status = json_message_read_body(&reading->reader, type, route->body, body, reading->message);
-    json_reader_deinit(&reading->reader);
+    status = json_message_read_body(&reader->json, type, route->body, body, reader->message);
+    json_reader_deinit(&reader->json);
     return status;
 }
 
 static qvt_status set_parameter(const char *name, const char *value, void *data)
 {
-    struct request_reader *reading = data;
-    return json_message_set(&reading->reader, reading->request->binding->request, reading->message, name, value);
+    struct request_reader *reader = data;
+    return json_message_set(&reader->json, reader->request->binding->request, reader->message, name, value);
 }
 
 /* Whether the blank stands for the + before a version's build, which the client has not percent-encoded. A version
@@ -187,13 +187,13 @@ static bool is_plus(const char *name, const char *value, const char *blank)
 
 static qvt_status set_query_parameter(const char *name, const char *value, void *data)
 {
-    struct request_reader *reading = data;
+    struct request_reader *reader = data;
     if (strchr(value, ' ') == NULL) {
         return set_parameter(name, value, data);
     }
 
     size_t size = strlen(value) + 1;
-    char *copy = json_reader_alloc(&reading->reader, size, 1);
+    char *copy = json_reader_alloc(&reader->json, size, 1);
     if (copy == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
@@ -220,43 +220,43 @@ static qvt_status check_path(const ProtobufCMessage *message, const char *name, 
                            UTF8_SHORT_TEXT(text));
 }
 
-static qvt_status read_request(struct request_reader *reading, const struct json_match *match, const char *query,
+static qvt_status read_request(struct request_reader *reader, const struct json_match *match, const char *query,
                                qvt_error *error)
 {
-    QVT_TRY(read_body(reading, match->route));
+    QVT_TRY(read_body(reader, match->route));
 
     if (query != NULL) {
-        qvt_status status = json_query_walk(query, set_query_parameter, reading);
+        qvt_status status = json_query_walk(query, set_query_parameter, reader);
         if (status != QVT_OK && error->status == QVT_OK) {
             return qvt_error_set(error, status, NULL, "the query is not percent-encoded UTF-8 without NUL");
         }
         QVT_TRY(status);
     }
 
-    reading->reader.given = NULL;
+    reader->json.given = NULL;
     for (size_t i = 0; i < match->capture_count; i++) {
-        QVT_TRY(check_path(reading->message, match->captures[i].field, match->captures[i].text, error));
-        QVT_TRY(set_parameter(match->captures[i].field, match->captures[i].text, reading));
+        QVT_TRY(check_path(reader->message, match->captures[i].field, match->captures[i].text, error));
+        QVT_TRY(set_parameter(match->captures[i].field, match->captures[i].text, reader));
     }
 
-    return precondition_read(reading->request, reading->message, match->route->verb != JSON_VERB_GET, error);
+    return precondition_read(reader->request, reader->message, match->route->verb != JSON_VERB_GET, error);
 }
 
 static void call_method(struct request *request, const struct json_match *match, const char *query)
 {
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "http"};
     struct api *api = request->gateway->options.api;
-    struct request_reader reading = {.request = request};
+    struct request_reader reader = {.request = request};
     qvt_error error;
     qvt_error_clear(&error);
-    json_reader_init(&reading.reader, alloc_in_arena, &request->memory, &error);
-    reading.reader.ignore_unknown = request->gateway->options.ignore_unknown_fields;
-    reading.reader.lists_zeros = true;
+    json_reader_init(&reader.json, alloc_in_arena, &request->memory, &error);
+    reader.json.ignore_unknown = request->gateway->options.ignore_unknown_fields;
+    reader.json.lists_zeros = true;
 
-    reading.message = arena_alloc(&request->memory, request->binding->request->descriptor->sizeof_message);
+    reader.message = arena_alloc(&request->memory, request->binding->request->descriptor->sizeof_message);
     qvt_status status = QVT_NO_MEMORY;
-    if (reading.message != NULL) {
-        status = read_request(&reading, match, query, &error);
+    if (reader.message != NULL) {
+        status = read_request(&reader, match, query, &error);
     }
     if (status != QVT_OK && error.status == QVT_OK) {
         (void)qvt_error_set(&error, status, NULL, "the request could not be read");
@@ -264,7 +264,7 @@ static void call_method(struct request *request, const struct json_match *match,
 
     request->unary.carrier = &CARRIER;
     if (status != QVT_OK ||
-        api_handlers()->admit(api, &request->unary, request->binding->method, reading.message, &error) != QVT_OK) {
+        api_handlers()->admit(api, &request->unary, request->binding->method, reader.message, &error) != QVT_OK) {
         request_fail(request, &error);
         return;
     }
@@ -275,9 +275,9 @@ static void call_method(struct request *request, const struct json_match *match,
         precondition_check(request, qvt_slice_text(""), &is_known, &error) != QVT_OK) {
         request_fail(request, &error);
     } else if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH) {
-        event_stream_start(request, (const Quark__Version__V1__WatchRequest *)reading.message);
+        event_stream_start(request, (const Quark__Version__V1__WatchRequest *)reader.message);
     } else {
-        request->binding->dispatch(api_handlers(), api, &request->unary, reading.message);
+        request->binding->dispatch(api_handlers(), api, &request->unary, reader.message);
     }
 }
 

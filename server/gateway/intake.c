@@ -52,15 +52,15 @@ static void identify_caller(struct request *request)
     }
 
     request_peer(request, peer);
-    const struct presented_credentials shown = {
+    const struct presented_credentials credentials = {
         .authorization = qvt_slice_text(request_header(request, MHD_HTTP_HEADER_AUTHORIZATION)),
         .names = request_peer_names(request),
         .peer = peer,
     };
 
     if (pages_are_open(request) || browser_is_preflight(request)) {
-        request->unary.caller = authorizer_recognize(authorizer, &shown);
-    } else if (authorizer_identify(authorizer, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
+        request->unary.caller = authorizer_recognize(authorizer, &credentials);
+    } else if (authorizer_identify(authorizer, NULL, &credentials, &request->unary.caller, &error) != QVT_OK) {
         request_keep_refusal(request, &error);
     }
 

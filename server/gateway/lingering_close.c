@@ -24,20 +24,20 @@ struct lingering_socket {
 
 static void on_handle_closed(uv_handle_t *handle)
 {
-    struct lingering_socket *lingering = handle->data;
-    struct gateway *gateway = lingering->gateway;
-    if (--lingering->open_handles == 0) {
-        free(lingering);
+    struct lingering_socket *socket = handle->data;
+    struct gateway *gateway = socket->gateway;
+    if (--socket->open_handles == 0) {
+        free(socket);
         gateway->lingering_sockets--;
         gateway_closed_one(gateway);
     }
 }
 
-static void close_socket(struct lingering_socket *lingering)
+static void close_socket(struct lingering_socket *socket)
 {
-    uv_close((uv_handle_t *)&lingering->poll, on_handle_closed);
-    uv_close((uv_handle_t *)&lingering->timer, on_handle_closed);
-    close(lingering->fd);
+    uv_close((uv_handle_t *)&socket->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&socket->timer, on_handle_closed);
+    close(socket->fd);
 }
 
 /* The FIN that ends our side counts like a byte. */
@@ -55,34 +55,34 @@ static bool is_last_answer(const struct gateway *gateway, int fd)
 
 static void on_bytes(uv_poll_t *poll, int status, int events)
 {
-    struct lingering_socket *lingering = poll->data;
+    struct lingering_socket *socket = poll->data;
     char unwanted[16 * 1024];
     (void)events;
 
     ssize_t len = 0;
     if (status >= 0) {
-        len = recv(lingering->fd, unwanted, sizeof(unwanted), 0);
+        len = recv(socket->fd, unwanted, sizeof(unwanted), 0);
     }
-    if (status == 0 && len == 0 && is_last_answer(lingering->gateway, lingering->fd)) {
+    if (status == 0 && len == 0 && is_last_answer(socket->gateway, socket->fd)) {
         /* Nothing more comes from the client. on_check_timer closes the socket when the client has the whole answer. */
         uv_poll_stop(poll);
         return;
     }
 
     if (len == 0 || (len < 0 && errno != EAGAIN && errno != EINTR)) {
-        close_socket(lingering);
+        close_socket(socket);
     }
-    lingering->has_sent = true;
+    socket->has_sent = true;
 }
 
 static void on_check_timer(uv_timer_t *timer)
 {
-    struct lingering_socket *lingering = timer->data;
-    lingering->checks++;
-    if ((!lingering->has_sent && is_delivered(lingering->fd)) || lingering->checks == CHECKS_MAX) {
-        close_socket(lingering);
+    struct lingering_socket *socket = timer->data;
+    socket->checks++;
+    if ((!socket->has_sent && is_delivered(socket->fd)) || socket->checks == CHECKS_MAX) {
+        close_socket(socket);
     }
-    lingering->has_sent = false;
+    socket->has_sent = false;
 }
 
 /* A socket need not linger if the client has closed its side. When the gateway closes, the daemon shuts both sides,
@@ -111,10 +111,10 @@ void lingering_close_begin(struct gateway *gateway, int fd)
         return;
     }
 
-    struct lingering_socket *lingering = calloc(1, sizeof(*lingering));
+    struct lingering_socket *socket = calloc(1, sizeof(*socket));
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    if (lingering == NULL || own < 0 || uv_poll_init(gateway->options.loop, &lingering->poll, own) != 0) {
-        free(lingering);
+    if (socket == NULL || own < 0 || uv_poll_init(gateway->options.loop, &socket->poll, own) != 0) {
+        free(socket);
         if (own >= 0) {
             close(own);
         }
@@ -122,16 +122,16 @@ void lingering_close_begin(struct gateway *gateway, int fd)
     }
 
     (void)shutdown(own, SHUT_WR);
-    lingering->gateway = gateway;
-    lingering->fd = own;
-    lingering->open_handles = 2;
-    lingering->poll.data = lingering->timer.data = lingering;
+    socket->gateway = gateway;
+    socket->fd = own;
+    socket->open_handles = 2;
+    socket->poll.data = socket->timer.data = socket;
     gateway->lingering_sockets++;
     gateway->open_parts++;
 
-    uv_timer_init(gateway->options.loop, &lingering->timer);
-    uv_timer_start(&lingering->timer, on_check_timer, gateway->on_closed != NULL ? EARLY_CHECK_MS : CHECK_EVERY_MS,
+    uv_timer_init(gateway->options.loop, &socket->timer);
+    uv_timer_start(&socket->timer, on_check_timer, gateway->on_closed != NULL ? EARLY_CHECK_MS : CHECK_EVERY_MS,
                    CHECK_EVERY_MS);
-    int result = uv_poll_start(&lingering->poll, UV_READABLE, on_bytes);
+    int result = uv_poll_start(&socket->poll, UV_READABLE, on_bytes);
     QVT_ASSERT(result == 0);
 }

@@ -338,25 +338,25 @@ static const struct proof *find_by_names(const struct authorizer *authorizer, co
 }
 
 /* NULL: the fault says why. */
-static const struct proof *find_proof(const struct authorizer *authorizer, const struct presented_credentials *shown,
-                                      struct authorizer_fault *fault)
+static const struct proof *find_proof(const struct authorizer *authorizer,
+                                      const struct presented_credentials *credentials, struct authorizer_fault *fault)
 {
-    if (shown->authorization.data != NULL) {
-        return find_by_token(authorizer, shown->authorization, fault);
+    if (credentials->authorization.data != NULL) {
+        return find_by_token(authorizer, credentials->authorization, fault);
     }
-    return find_by_names(authorizer, shown->names, fault);
+    return find_by_names(authorizer, credentials->names, fault);
 }
 
 qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
-                               const struct presented_credentials *shown, uint64_t *caller, qvt_error *error)
+                               const struct presented_credentials *credentials, uint64_t *caller, qvt_error *error)
 {
-    struct authorizer_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
+    struct authorizer_fault fault = {.peer = credentials->peer, .method = method == NULL ? NULL : method->name};
     *caller = 0;
     if (method != NULL && permission_of(method)->kind == PERMISSION_OPEN) {
         return QVT_OK;
     }
 
-    const struct proof *proof = find_proof(authorizer, shown, &fault);
+    const struct proof *proof = find_proof(authorizer, credentials, &fault);
     if (proof == NULL) {
         return refuse(authorizer, &fault, error);
     }
@@ -364,10 +364,10 @@ qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_meth
     return QVT_OK;
 }
 
-uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *shown)
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *credentials)
 {
-    struct authorizer_fault fault = {.peer = shown->peer};
-    const struct proof *proof = find_proof(authorizer, shown, &fault);
+    struct authorizer_fault fault = {.peer = credentials->peer};
+    const struct proof *proof = find_proof(authorizer, credentials, &fault);
     return proof == NULL ? 0 : proof->number;
 }
 

@@ -44,12 +44,12 @@ struct presented_credentials {
  *   RESOURCE_EXHAUSTED  TOO_MANY_FAILURES: the address has failed too often; the fact "cause" is one of the reasons
  *                       above. A valid credential is never slowed down. */
 QVT_MUST_CHECK qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
-                                              const struct presented_credentials *shown, uint64_t *caller,
+                                              const struct presented_credentials *credentials, uint64_t *caller,
                                               qvt_error *error);
 
 /* The same for pages that are open to everybody and tell more to some. 0: no valid credential, which does not count as
  * a failure. */
-uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *shown);
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *credentials);
 
 /* Whether the caller may do what the request asks for.
  *   UNAUTHENTICATED    CREDENTIAL_REVOKED: the token or certificate is no longer in force

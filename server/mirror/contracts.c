@@ -111,7 +111,7 @@ qvt_status mirror_visit_contract_conflicts(const struct mirror *mirror, qvt_slic
     return QVT_OK;
 }
 
-void contract_conflict_visit_odd(const struct contract_conflict *conflict, silo_visitor visit, void *data)
+void contract_conflict_visit_deviating_silos(const struct contract_conflict *conflict, silo_visitor visit, void *data)
 {
     for (size_t i = 0; i < conflict->set_count; i++) {
         if (conflict->sets[i].version->fingerprint != conflict->usual_fingerprint) {

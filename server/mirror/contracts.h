@@ -23,6 +23,6 @@ QVT_MUST_CHECK qvt_status mirror_visit_contract_conflicts(const struct mirror *m
                                                           contract_conflict_visitor visit, void *data);
 
 /* Visits the silos that do not have the usual fingerprint. There is at least one. */
-void contract_conflict_visit_odd(const struct contract_conflict *conflict, silo_visitor visit, void *data);
+void contract_conflict_visit_deviating_silos(const struct contract_conflict *conflict, silo_visitor visit, void *data);
 
 #endif

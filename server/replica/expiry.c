@@ -16,7 +16,7 @@
 #include "server/replica/bulk_command.h"
 #include "server/replica/replica_state.h"
 
-#define STRAYS_PAUSE_US INT64_C(10000)
+#define STRAY_LEASES_PAUSE_US INT64_C(10000)
 
 /* Leases that seem to belong to no living silo. */
 struct stray_leases {
@@ -31,57 +31,57 @@ static bool is_stray(const struct replica *replica, uint64_t incarnation)
     return replica_find_living(replica, incarnation) == NULL;
 }
 
-/* Drops the leases that are still strays. The mirror has caught up, so it also knows a silo that registered again with
+/* Drops the leases that are still stray. The mirror has caught up, so it also knows a silo that registered again with
  * its old incarnation. */
-static void on_strays_checked(void *data, qvt_status status, const qvt_error *error)
+static void on_stray_leases_checked(void *data, qvt_status status, const qvt_error *error)
 {
-    struct stray_leases *strays = data;
-    struct replica *replica = strays->replica;
+    struct stray_leases *leases = data;
+    struct replica *replica = leases->replica;
     size_t count = 0;
     (void)error;
     replica_enter(replica);
     replica->asked--;
 
-    for (size_t i = 0; i < strays->count; i++) {
-        if (is_stray(replica, strays->incarnations[i])) {
-            strays->incarnations[count++] = strays->incarnations[i];
+    for (size_t i = 0; i < leases->count; i++) {
+        if (is_stray(replica, leases->incarnations[i])) {
+            leases->incarnations[count++] = leases->incarnations[i];
         }
     }
     if (status == QVT_OK && replica->phase == REPLICA_READY && count > 0) {
-        store_drop(replica->log, strays->incarnations, count);
+        store_drop(replica->log, leases->incarnations, count);
     }
 
-    free(strays);
+    free(leases);
     replica_leave(replica);
 }
 
 /* Drops the leases that belong to no living silo, once the mirror has caught up. Returns how many leases seem to be
- * strays. That count leaves out leases that are newer than the mirror, because the mirror may only lack their silos. */
-static size_t drop_strays(struct replica *replica, const uint64_t *incarnations, size_t count)
+ * stray. That count leaves out leases that are newer than the mirror, because the mirror may only lack their silos. */
+static size_t drop_stray_leases(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
-    struct stray_leases *strays = malloc(sizeof *strays + count * sizeof *incarnations);
-    if (strays == NULL) {
+    struct stray_leases *leases = malloc(sizeof *leases + count * sizeof *incarnations);
+    if (leases == NULL) {
         return 0;
     }
 
     size_t found = 0, likely = 0;
     for (size_t i = 0; i < count; i++) {
         if (is_stray(replica, incarnations[i])) {
-            strays->incarnations[found++] = incarnations[i];
+            leases->incarnations[found++] = incarnations[i];
             if (incarnations[i] <= mirror_last_incarnation(replica->mirror)) {
                 likely++;
             }
         }
     }
     if (found == 0) {
-        free(strays);
+        free(leases);
         return 0;
     }
 
-    strays->replica = replica;
-    strays->count = found;
+    leases->replica = replica;
+    leases->count = found;
     replica->asked++;
-    replica_sync(replica, NULL, on_strays_checked, strays);
+    replica_sync(replica, NULL, on_stray_leases_checked, leases);
     return likely;
 }
 
@@ -203,10 +203,10 @@ static void judge_lapsed_leases(struct replica *replica, qvt_status status, cons
         return;
     }
 
-    size_t dropped = drop_strays(replica, incarnations, count);
+    size_t dropped = drop_stray_leases(replica, incarnations, count);
     if (dropped > 0 && count >= replica->lapsed_most) {
-        /* The strays filled the store's answer, so it may lack lapsed silos. */
-        replica_recheck_at(replica, replica_now_us(replica) + STRAYS_PAUSE_US);
+        /* The stray leases filled the store's answer, so it may lack lapsed silos. */
+        replica_recheck_at(replica, replica_now_us(replica) + STRAY_LEASES_PAUSE_US);
         return;
     }
 

@@ -39,108 +39,112 @@ struct pending_heartbeat {
 };
 
 /* silo is NULL if there is an error. */
-static void answer_beat(struct replica *replica, const struct pending_heartbeat *beat, const qvt_error *error,
-                        uint32_t remaining_ms, const struct mirror_silo *silo)
+static void answer_heartbeat(struct replica *replica, const struct pending_heartbeat *heartbeat, const qvt_error *error,
+                             uint32_t remaining_ms, const struct mirror_silo *silo)
 {
     struct replica_heartbeat answer = {
         .status = error == NULL ? QVT_OK : error->status,
         .error = error,
         .position = *mirror_head(replica->mirror),
-        .incarnation = beat->incarnation,
+        .incarnation = heartbeat->incarnation,
         .lease_remaining_ms = remaining_ms,
         .silo = silo,
     };
-    beat->on_heartbeat(beat->data, &answer);
+    heartbeat->on_heartbeat(heartbeat->data, &answer);
 }
 
 /* Checks the silo again after the renewal, because it may have left or been superseded meanwhile. */
-static qvt_status check_silo_after_renewal(const struct pending_heartbeat *beat, const struct mirror_silo *silo,
+static qvt_status check_silo_after_renewal(const struct pending_heartbeat *heartbeat, const struct mirror_silo *silo,
                                            qvt_status status, uint32_t remaining_ms, qvt_error *error)
 {
     if (status != QVT_OK) {
-        const char *refusal = store_refusal(beat->replica->log);
+        const char *refusal = store_refusal(heartbeat->replica->log);
         (void)qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the lease could not be renewed: %s",
                             refusal[0] == '\0' ? qvt_status_text(status) : refusal);
         error->retry_delay_ms = RETRY_DELAY_MS;
         return QVT_UNAVAILABLE;
     }
 
-    qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
-    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, beat->incarnation, true, error));
+    qvt_slice silo_id = qvt_slice_make(heartbeat->silo_id, heartbeat->id_len);
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, heartbeat->incarnation, true, error));
     if (remaining_ms == 0) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED",
-                             "the lease of silo \"%.*s\" is over: register again", (int)beat->id_len, beat->silo_id);
+                             "the lease of silo \"%.*s\" is over: register again", (int)heartbeat->id_len,
+                             heartbeat->silo_id);
     }
 
-    return hold_check_renewal(beat->replica, silo, error);
+    return hold_check_renewal(heartbeat->replica, silo, error);
 }
 
-static void end_beat(struct pending_heartbeat *beat, const qvt_error *error, uint32_t remaining_ms,
-                     const struct mirror_silo *silo)
+static void end_heartbeat(struct pending_heartbeat *heartbeat, const qvt_error *error, uint32_t remaining_ms,
+                          const struct mirror_silo *silo)
 {
-    answer_beat(beat->replica, beat, error, remaining_ms, silo);
-    beat->replica->asked--;
-    free(beat);
+    answer_heartbeat(heartbeat->replica, heartbeat, error, remaining_ms, silo);
+    heartbeat->replica->asked--;
+    free(heartbeat);
 }
 
 /* Answers the heartbeat as renewed, even if the command failed. The next heartbeat then submits the command again. */
 static void on_offered(void *data, const struct replica_outcome *outcome)
 {
-    struct pending_heartbeat *beat = data;
+    struct pending_heartbeat *heartbeat = data;
     (void)outcome;
-    qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
-    end_beat(beat, NULL, beat->remaining_ms, mirror_silo(beat->replica->mirror, silo_id));
+    qvt_slice silo_id = qvt_slice_make(heartbeat->silo_id, heartbeat->id_len);
+    end_heartbeat(heartbeat, NULL, heartbeat->remaining_ms, mirror_silo(heartbeat->replica->mirror, silo_id));
 }
 
 /* A displaced silo is offered to callers again before its heartbeat is answered. That is skipped while the replica
  * loads or closes, because the command would have to wait. */
-static void finish_after_renewal(struct pending_heartbeat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
+static void finish_after_renewal(struct pending_heartbeat *heartbeat, const struct mirror_silo *silo,
+                                 uint32_t remaining_ms)
 {
-    if (beat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
-        end_beat(beat, NULL, remaining_ms, silo);
+    if (heartbeat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
+        end_heartbeat(heartbeat, NULL, remaining_ms, silo);
         return;
     }
 
-    beat->remaining_ms = remaining_ms;
-    beat->condition = (struct silo_condition){qvt_slice_make(beat->silo_id, beat->id_len), beat->incarnation, true};
-    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&beat->condition, 1}};
-    replica_submit(beat->replica, &command, on_offered, beat);
+    heartbeat->remaining_ms = remaining_ms;
+    heartbeat->condition =
+        (struct silo_condition){qvt_slice_make(heartbeat->silo_id, heartbeat->id_len), heartbeat->incarnation, true};
+    const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&heartbeat->condition, 1}};
+    replica_submit(heartbeat->replica, &command, on_offered, heartbeat);
 }
 
-static void renew_lease(struct pending_heartbeat *beat);
+static void renew_lease(struct pending_heartbeat *heartbeat);
 static void on_checked(void *data, qvt_status status, const qvt_error *error);
 
 /* Refuses the heartbeat. With a shared store it first lets the mirror catch up, and tries again. */
-static void refuse_or_retry(struct pending_heartbeat *beat, const qvt_error *error)
+static void refuse_or_retry(struct pending_heartbeat *heartbeat, const qvt_error *error)
 {
-    bool doubtful = store_is_shared(beat->replica->store) && !beat->checked && error->status != QVT_UNAVAILABLE &&
-                    error->status != QVT_NO_MEMORY;
+    bool doubtful = store_is_shared(heartbeat->replica->store) && !heartbeat->checked &&
+                    error->status != QVT_UNAVAILABLE && error->status != QVT_NO_MEMORY;
     if (doubtful) {
-        beat->checked = true;
-        replica_sync(beat->replica, NULL, on_checked, beat);
+        heartbeat->checked = true;
+        replica_sync(heartbeat->replica, NULL, on_checked, heartbeat);
     } else {
-        end_beat(beat, error, 0, NULL);
+        end_heartbeat(heartbeat, error, 0, NULL);
     }
 }
 
 static void on_checked(void *data, qvt_status status, const qvt_error *error)
 {
-    struct pending_heartbeat *beat = data;
-    struct replica *replica = beat->replica;
+    struct pending_heartbeat *heartbeat = data;
+    struct replica *replica = heartbeat->replica;
     replica_enter(replica);
     if (status != QVT_OK) {
-        refuse_or_retry(beat, error);
+        refuse_or_retry(heartbeat, error);
     } else {
-        renew_lease(beat);
+        renew_lease(heartbeat);
     }
     replica_leave(replica);
 }
 
 static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
 {
-    struct pending_heartbeat *beat = data;
-    struct replica *replica = beat->replica;
-    const struct mirror_silo *silo = mirror_silo(replica->mirror, qvt_slice_make(beat->silo_id, beat->id_len));
+    struct pending_heartbeat *heartbeat = data;
+    struct replica *replica = heartbeat->replica;
+    const struct mirror_silo *silo =
+        mirror_silo(replica->mirror, qvt_slice_make(heartbeat->silo_id, heartbeat->id_len));
     qvt_error error;
 
     replica_enter(replica);
@@ -148,55 +152,56 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
         replica_answered(replica);
     }
 
-    if (check_silo_after_renewal(beat, silo, status, remaining_ms, &error) == QVT_OK) {
-        replica_record_heartbeat(replica, silo, &beat->report);
-        finish_after_renewal(beat, silo, remaining_ms);
+    if (check_silo_after_renewal(heartbeat, silo, status, remaining_ms, &error) == QVT_OK) {
+        replica_record_heartbeat(replica, silo, &heartbeat->report);
+        finish_after_renewal(heartbeat, silo, remaining_ms);
     } else {
-        refuse_or_retry(beat, &error);
+        refuse_or_retry(heartbeat, &error);
     }
     replica_leave(replica);
 }
 
-static void renew_lease(struct pending_heartbeat *beat)
+static void renew_lease(struct pending_heartbeat *heartbeat)
 {
-    struct replica *replica = beat->replica;
-    qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
+    struct replica *replica = heartbeat->replica;
+    qvt_slice silo_id = qvt_slice_make(heartbeat->silo_id, heartbeat->id_len);
     const struct mirror_silo *silo = mirror_silo(replica->mirror, silo_id);
     qvt_error error;
-    if (incarnation_check(mirror_incarnation(silo), silo_id, beat->asked_incarnation, true, &error) != QVT_OK) {
-        refuse_or_retry(beat, &error);
+    if (incarnation_check(mirror_incarnation(silo), silo_id, heartbeat->asked_incarnation, true, &error) != QVT_OK) {
+        refuse_or_retry(heartbeat, &error);
         return;
     }
 
     struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
-    beat->incarnation = silo->incarnation;
-    store_renew(replica->log, &lease, on_renew, beat);
+    heartbeat->incarnation = silo->incarnation;
+    store_renew(replica->log, &lease, on_renew, heartbeat);
 }
 
-static struct pending_heartbeat *make_beat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request)
+static struct pending_heartbeat *new_pending_heartbeat(struct replica *replica,
+                                                       const Quark__Version__V1__HeartbeatRequest *request)
 {
     size_t len = strlen(request->silo_id);
-    struct pending_heartbeat *beat = calloc(1, sizeof *beat + len);
-    if (beat == NULL) {
+    struct pending_heartbeat *heartbeat = calloc(1, sizeof *heartbeat + len);
+    if (heartbeat == NULL) {
         return NULL;
     }
 
-    beat->replica = replica;
-    beat->asked_incarnation = beat->incarnation = request->incarnation;
+    heartbeat->replica = replica;
+    heartbeat->asked_incarnation = heartbeat->incarnation = request->incarnation;
 
     if (request->health != NULL) {
         const Quark__Version__V1__Health *health = request->health;
-        beat->report.health = health_make(health->cpu_percent, health->memory_percent, health->latency_ms);
+        heartbeat->report.health = health_make(health->cpu_percent, health->memory_percent, health->latency_ms);
     }
     if (request->activity != NULL) {
-        beat->report.activity = *request->activity;
-        beat->report.activity.base.n_unknown_fields = 0;
-        beat->report.activity.base.unknown_fields = NULL;
+        heartbeat->report.activity = *request->activity;
+        heartbeat->report.activity.base.n_unknown_fields = 0;
+        heartbeat->report.activity.base.unknown_fields = NULL;
     }
 
-    beat->id_len = len;
-    memcpy(beat->silo_id, request->silo_id, len);
-    return beat;
+    heartbeat->id_len = len;
+    memcpy(heartbeat->silo_id, request->silo_id, len);
+    return heartbeat;
 }
 
 void replica_heartbeat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request,
@@ -207,25 +212,25 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
         .on_heartbeat = on_heartbeat, .data = data, .incarnation = request->incarnation};
     bool loaded = replica_ready(replica, &error) == QVT_OK;
     if (!loaded && !store_is_shared(replica->store)) {
-        answer_beat(replica, &refused, &error, 0, NULL);
+        answer_heartbeat(replica, &refused, &error, 0, NULL);
         return;
     }
 
-    struct pending_heartbeat *beat = make_beat(replica, request);
-    if (beat == NULL) {
-        answer_beat(replica, &refused, &replica_no_memory, 0, NULL);
+    struct pending_heartbeat *heartbeat = new_pending_heartbeat(replica, request);
+    if (heartbeat == NULL) {
+        answer_heartbeat(replica, &refused, &replica_no_memory, 0, NULL);
         return;
     }
-    beat->on_heartbeat = on_heartbeat;
-    beat->data = data;
+    heartbeat->on_heartbeat = on_heartbeat;
+    heartbeat->data = data;
 
     replica->asked++;
     replica_enter(replica);
     if (loaded) {
-        renew_lease(beat);
+        renew_lease(heartbeat);
     } else {
         /* The heartbeat waits until the cluster is loaded from the shared store. */
-        replica_sync(replica, NULL, on_checked, beat);
+        replica_sync(replica, NULL, on_checked, heartbeat);
     }
     replica_leave(replica);
 }

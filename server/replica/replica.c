@@ -450,35 +450,35 @@ struct collect_request {
 
 static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
-    struct collect_request *collection = data;
-    struct replica *replica = collection->replica;
+    struct collect_request *request = data;
+    struct replica *replica = request->replica;
     replica_enter(replica);
     replica->asked--;
-    collection->on_collect(collection->data, status, values, count);
-    free(collection);
+    request->on_collect(request->data, status, values, count);
+    free(request);
     replica_wake(replica); /* the values may change what is due */
     replica_leave(replica);
 }
 
 /* NULL: out of memory, and the callback has been told so. */
-static struct collect_request *begin_collection(struct replica *replica, store_on_collect callback, void *data)
+static struct collect_request *begin_collect_request(struct replica *replica, store_on_collect callback, void *data)
 {
-    struct collect_request *collection = malloc(sizeof *collection);
-    if (collection == NULL) {
+    struct collect_request *request = malloc(sizeof *request);
+    if (request == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return NULL;
     }
 
-    *collection = (struct collect_request){replica, callback, data};
+    *request = (struct collect_request){replica, callback, data};
     replica->asked++;
-    return collection;
+    return request;
 }
 
 void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data)
 {
-    struct collect_request *collection = begin_collection(replica, callback, data);
-    if (collection != NULL) {
-        store_collect(replica->log, key, on_collect, collection);
+    struct collect_request *request = begin_collect_request(replica, callback, data);
+    if (request != NULL) {
+        store_collect(replica->log, key, on_collect, request);
     }
 }
 
@@ -497,9 +497,9 @@ bool replica_has_exchange_failed(const struct replica *replica)
 
 void replica_read_saved(struct replica *replica, store_on_collect callback, void *data)
 {
-    struct collect_request *collection = begin_collection(replica, callback, data);
-    if (collection != NULL) {
-        store_read_saved(replica->log, on_collect, collection);
+    struct collect_request *request = begin_collect_request(replica, callback, data);
+    if (request != NULL) {
+        store_read_saved(replica->log, on_collect, request);
     }
 }
 

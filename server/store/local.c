@@ -37,7 +37,7 @@ static struct local_cluster *new_cluster(struct table *clusters, size_t size, co
     cluster->name = copy;
     list_init(&cluster->logs);
     leases_init(&cluster->leases);
-    published_init(&cluster->published);
+    published_init(&cluster->published_values);
 
     cluster->clusters = clusters;
     table_add(clusters, hash_of(name), cluster);
@@ -49,7 +49,7 @@ void local_free_cluster(struct local_cluster *cluster)
     QVT_ASSERT(list_is_empty(&cluster->logs));
     table_remove(cluster->clusters, hash_of(cluster->name), cluster);
     leases_deinit(&cluster->leases);
-    published_deinit(&cluster->published);
+    published_deinit(&cluster->published_values);
     free(cluster->name);
     free(cluster);
 }
@@ -224,11 +224,12 @@ const struct store_lease_ops local_lease_ops = {
 
 qvt_status local_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
 {
-    struct published_values *published = &local_log_of(log)->cluster->published;
-    return published_publish(published, replica, key, value, ttl_ms, store_monotonic_us(log->store));
+    struct published_values *published_values = &local_log_of(log)->cluster->published_values;
+    return published_publish(published_values, replica, key, value, ttl_ms, store_monotonic_us(log->store));
 }
 
 void local_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data)
 {
-    published_collect(&local_log_of(log)->cluster->published, key, store_monotonic_us(log->store), on_collect, data);
+    published_collect(&local_log_of(log)->cluster->published_values, key, store_monotonic_us(log->store), on_collect,
+                      data);
 }

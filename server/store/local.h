@@ -12,7 +12,7 @@ struct local_cluster {
     struct table *clusters; /* the store's table, which has this cluster */
     struct list logs;       /* local_log.link */
     struct leases leases;
-    struct published_values published;
+    struct published_values published_values;
     char *name;
 };
 

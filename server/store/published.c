@@ -12,9 +12,9 @@ struct published_entry {
     char bytes[];
 };
 
-void published_init(struct published_values *published)
+void published_init(struct published_values *published_values)
 {
-    list_init(&published->entries);
+    list_init(&published_values->entries);
 }
 
 static void drop(struct published_entry *entry)
@@ -23,10 +23,10 @@ static void drop(struct published_entry *entry)
     free(entry);
 }
 
-void published_deinit(struct published_values *published)
+void published_deinit(struct published_values *published_values)
 {
-    while (!list_is_empty(&published->entries)) {
-        drop(LIST_ENTRY(published->entries.next, struct published_entry, link));
+    while (!list_is_empty(&published_values->entries)) {
+        drop(LIST_ENTRY(published_values->entries.next, struct published_entry, link));
     }
 }
 
@@ -50,9 +50,9 @@ static struct published_entry *new_entry(const char *replica, const char *key, q
 }
 
 /* Forgets what has expired and, when `replica` is given, its value under the key. */
-static void sweep(struct published_values *published, const char *replica, const char *key, int64_t now_us)
+static void sweep(struct published_values *published_values, const char *replica, const char *key, int64_t now_us)
 {
-    for (struct list *node = published->entries.next; node != &published->entries;) {
+    for (struct list *node = published_values->entries.next; node != &published_values->entries;) {
         struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         node = node->next;
         bool replaced = replica != NULL && strcmp(entry->replica, replica) == 0 && strcmp(entry->key, key) == 0;
@@ -62,28 +62,28 @@ static void sweep(struct published_values *published, const char *replica, const
     }
 }
 
-qvt_status published_publish(struct published_values *published, const char *replica, const char *key, qvt_slice value,
-                             uint32_t ttl_ms, int64_t now_us)
+qvt_status published_publish(struct published_values *published_values, const char *replica, const char *key,
+                             qvt_slice value, uint32_t ttl_ms, int64_t now_us)
 {
     struct published_entry *entry = new_entry(replica, key, value);
     if (entry == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    sweep(published, replica, key, now_us);
+    sweep(published_values, replica, key, now_us);
     entry->end_us = now_us + (int64_t)ttl_ms * 1000;
-    list_push_back(&published->entries, &entry->link);
+    list_push_back(&published_values->entries, &entry->link);
     return QVT_OK;
 }
 
-void published_collect(struct published_values *published, const char *key, int64_t now_us, store_on_collect on_collect,
-                       void *data)
+void published_collect(struct published_values *published_values, const char *key, int64_t now_us,
+                       store_on_collect on_collect, void *data)
 {
     size_t count = 0;
     size_t capacity = 1;
-    sweep(published, NULL, NULL, now_us);
+    sweep(published_values, NULL, NULL, now_us);
 
-    for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
+    for (struct list *node = published_values->entries.next; node != &published_values->entries; node = node->next) {
         capacity++;
     }
     struct store_value *values = malloc(capacity * sizeof *values);
@@ -92,7 +92,7 @@ void published_collect(struct published_values *published, const char *key, int6
         return;
     }
 
-    for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
+    for (struct list *node = published_values->entries.next; node != &published_values->entries; node = node->next) {
         struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         if (strcmp(entry->key, key) == 0) {
             values[count++] = (struct store_value){.replica = entry->replica, .value = entry->value};

@@ -9,13 +9,13 @@ struct published_values {
     struct list entries;
 };
 
-void published_init(struct published_values *published);
-void published_deinit(struct published_values *published);
+void published_init(struct published_values *published_values);
+void published_deinit(struct published_values *published_values);
 
 /* As store_publish and store_collect, at the monotonic time now_us. */
-QVT_MUST_CHECK qvt_status published_publish(struct published_values *published, const char *replica, const char *key,
-                                            qvt_slice value, uint32_t ttl_ms, int64_t now_us);
-void published_collect(struct published_values *published, const char *key, int64_t now_us, store_on_collect on_collect,
-                       void *data);
+QVT_MUST_CHECK qvt_status published_publish(struct published_values *published_values, const char *replica,
+                                            const char *key, qvt_slice value, uint32_t ttl_ms, int64_t now_us);
+void published_collect(struct published_values *published_values, const char *key, int64_t now_us,
+                       store_on_collect on_collect, void *data);
 
 #endif

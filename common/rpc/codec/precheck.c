@@ -340,9 +340,9 @@ static qvt_status rewrite_member(struct task *task, const struct wire_field *mem
         return append_message(task->out, field, member->bytes);
     }
 
-    struct merged_message *gathered = &task->fields[field - task->type->fields];
-    gathered->present = true;
-    return buf_append_slice(&gathered->bytes, member->bytes);
+    struct merged_message *message = &task->fields[field - task->type->fields];
+    message->present = true;
+    return buf_append_slice(&message->bytes, member->bytes);
 }
 
 static qvt_status rewrite(struct task *task, qvt_slice wire)

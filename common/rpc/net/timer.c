@@ -6,7 +6,7 @@
 #include "base/minmax.h"
 
 /* Each thread that runs loops has a clock of its own. */
-static _Thread_local struct awake_clock awake;
+static _Thread_local struct awake_clock awake_clock;
 static _Thread_local bool stands_still;
 static _Thread_local uint64_t resumed_ms; /* when the process last ran again, by the clock of net_timer_now_ms */
 
@@ -17,9 +17,9 @@ uint64_t net_timer_now_ms(void)
         return (uint64_t)now_ms;
     }
 
-    int64_t lost_ms = awake.lost;
-    uint64_t awake_ms = (uint64_t)awake_time(&awake, now_ms, AWAKE_GAP_MS);
-    if (awake.lost != lost_ms) {
+    int64_t lost_ms = awake_clock.lost;
+    uint64_t awake_ms = (uint64_t)awake_time(&awake_clock, now_ms, AWAKE_GAP_MS);
+    if (awake_clock.lost != lost_ms) {
         resumed_ms = awake_ms;
     }
     return awake_ms;
@@ -28,7 +28,7 @@ uint64_t net_timer_now_ms(void)
 /* The loop's time may be from before the process stood still. */
 uint64_t net_timer_loop_ms(const uv_loop_t *loop)
 {
-    int64_t loop_ms = (int64_t)uv_now(loop) - awake.lost;
+    int64_t loop_ms = (int64_t)uv_now(loop) - awake_clock.lost;
     return (uint64_t)later_of(loop_ms, (int64_t)resumed_ms);
 }
 

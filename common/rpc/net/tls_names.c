@@ -88,18 +88,18 @@ static qvt_status collect(struct name_list *out, gnutls_x509_crt_t certificate)
     return add_alternatives(&out->text, &out->uri_count, certificate, GNUTLS_SAN_URI);
 }
 
-static qvt_status pack(qvt_rpc_peer_names **out, const struct name_list *collected)
+static qvt_status pack(qvt_rpc_peer_names **out, const struct name_list *list)
 {
-    size_t count = collected->dns_count + collected->uri_count;
-    struct block *block = malloc(sizeof(*block) + count * sizeof(block->pointers[0]) + collected->text.len);
+    size_t count = list->dns_count + list->uri_count;
+    struct block *block = malloc(sizeof(*block) + count * sizeof(block->pointers[0]) + list->text.len);
     if (block == NULL) {
         return QVT_NO_MEMORY;
     }
 
     char *text = (char *)&block->pointers[count];
-    memcpy(text, collected->text.data, collected->text.len);
-    block->names = (qvt_rpc_peer_names){text, block->pointers, collected->dns_count,
-                                        block->pointers + collected->dns_count, collected->uri_count};
+    memcpy(text, list->text.data, list->text.len);
+    block->names = (qvt_rpc_peer_names){text, block->pointers, list->dns_count, block->pointers + list->dns_count,
+                                        list->uri_count};
     for (size_t i = 0; i < count; i++) {
         text += strlen(text) + 1;
         block->pointers[i] = text;
@@ -111,19 +111,19 @@ static qvt_status pack(qvt_rpc_peer_names **out, const struct name_list *collect
 
 qvt_status tls_names_of_peer(qvt_rpc_peer_names **out, gnutls_session_t session)
 {
-    struct name_list collected = {BUF_INIT, 0, 0};
+    struct name_list list = {BUF_INIT, 0, 0};
     gnutls_x509_crt_t certificate = tls_names_certificate(session);
     *out = NULL;
     if (certificate == NULL) {
         return QVT_OK;
     }
 
-    qvt_status status = collect(&collected, certificate);
+    qvt_status status = collect(&list, certificate);
     if (status == QVT_OK) {
-        status = pack(out, &collected);
+        status = pack(out, &list);
     }
 
-    buf_deinit(&collected.text);
+    buf_deinit(&list.text);
     gnutls_x509_crt_deinit(certificate);
     return status;
 }

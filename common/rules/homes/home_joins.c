@@ -22,11 +22,11 @@ void home_joins_deinit(struct home_joins *joins)
     *joins = (struct home_joins){.members = NULL};
 }
 
-static void detect_leavers(struct home_joins *joins, const struct home_plan_input *scene, int64_t now_us)
+static void detect_leavers(struct home_joins *joins, const struct home_plan_input *input, int64_t now_us)
 {
     joins->is_replacing = joins->is_replacing && now_us - joins->left_us < REPLACING_US;
     for (uint32_t i = 0; i < joins->count; i++) {
-        const struct home_silo *silo = home_scene_find(scene, joins->members[i].incarnation);
+        const struct home_silo *silo = home_plan_find_silo(input, joins->members[i].incarnation);
         if (silo == NULL || silo->role >= HOME_LEAVES) {
             joins->is_replacing = true;
             joins->left_us = now_us;
@@ -34,32 +34,32 @@ static void detect_leavers(struct home_joins *joins, const struct home_plan_inpu
     }
 }
 
-static bool awaits_lease(const struct home_plan_input *scene)
+static bool awaits_lease(const struct home_plan_input *input)
 {
-    for (uint32_t i = 0; i < scene->silo_count; i++) {
-        if (scene->silos[i].role == HOME_ENDED) {
+    for (uint32_t i = 0; i < input->silo_count; i++) {
+        if (input->silos[i].role == HOME_ENDED) {
             return true;
         }
     }
     return false;
 }
 
-qvt_status home_joins_update(struct home_joins *joins, struct home_plan_input *scene, int64_t wait_us, int64_t now_us,
+qvt_status home_joins_update(struct home_joins *joins, struct home_plan_input *input, int64_t wait_us, int64_t now_us,
                              int64_t *due_us)
 {
-    struct home_member *members = malloc((scene->silo_count + 1) * sizeof *members);
+    struct home_member *members = malloc((input->silo_count + 1) * sizeof *members);
     if (members == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    detect_leavers(joins, scene, now_us);
+    detect_leavers(joins, input, now_us);
     int64_t longest_us = wait_us;
-    if (awaits_lease(scene)) {
+    if (awaits_lease(input)) {
         longest_us = longer_of(wait_us, LEASE_WAIT_US);
     }
     uint32_t count = 0, old = 0;
 
-    for (struct home_silo *silo = scene->silos; silo < scene->silos + scene->silo_count; silo++) {
+    for (struct home_silo *silo = input->silos; silo < input->silos + input->silo_count; silo++) {
         while (old < joins->count && joins->members[old].incarnation < silo->incarnation) {
             old++;
         }

@@ -21,7 +21,7 @@ void home_joins_deinit(struct home_joins *joins);
 /* Compares the silos with those of the last call, and sets is_waiting for those that wait. They wait for wait_us, and
  * for the lease of a silo that has ended. Lowers *due_us to the moment when time alone changes the result.
  * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status home_joins_update(struct home_joins *joins, struct home_plan_input *scene, int64_t wait_us,
+QVT_MUST_CHECK qvt_status home_joins_update(struct home_joins *joins, struct home_plan_input *input, int64_t wait_us,
                                             int64_t now_us, int64_t *due_us);
 
 /* Whether the silo was waiting at the last home_joins_update. */

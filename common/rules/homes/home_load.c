@@ -15,17 +15,17 @@
 /* Levels. */
 #define TOO_BUSY 1.15
 #define FITS 1.10   /* no taker gets more, unless it can pass slots on */
-#define ENOUGH 1.05 /* a giver stops here */
+#define ENOUGH 1.05 /* a source silo stops here */
 #define FED 0.9     /* a starving silo takes slots until it has this */
 #define STARVING 0.7
 #define SMALL 0.1   /* a slot up to this level fits on every silo below the mean */
-#define MARGIN 0.03 /* a move must leave the taker this far below where the giver was */
+#define MARGIN 0.03 /* a move must leave the taker this far below where the source silo was */
 
 /* A silo acts only after it was far from the mean for so long. So a short peak moves nothing. */
 #define UNEVEN_US INT64_C(20000000)
 /* The load of a slot that has just arrived is a guess. */
 #define MEASURED_US INT64_C(30000000)
-/* For so long, a slot that this rule has moved stays, and its giver takes no slot. */
+/* For so long, a slot that this rule has moved stays, and its source silo takes no slot. */
 #define REST_US INT64_C(120000000)
 
 #define NOBODY UINT32_MAX
@@ -39,14 +39,14 @@ struct load_tally {
     bool is_done;      /* it has nothing more to give */
 };
 
-/* Silos are named by their index in the scene. */
+/* Silos are named by their index in the input. */
 struct load_plan {
-    const struct home_plan_input *scene;
+    const struct home_plan_input *input;
     const struct home_loads *loads;
     struct home_slot *slots;
-    uint32_t givers[HOME_SLOTS]; /* the holder of each slot that may move; else NOBODY */
-    enum home_rank rank;         /* the rank of the silos that are compared now */
-    double mean;                 /* their load by weight */
+    uint32_t sources[HOME_SLOTS]; /* the holder of each slot that may move; else NOBODY */
+    enum home_rank rank;          /* the rank of the silos that are compared now */
+    double mean;                  /* their load by weight */
     struct load_tally tallies[];
 };
 
@@ -58,8 +58,8 @@ static struct load_tally *tally_of(struct load_plan *plan, uint64_t incarnation)
         return NULL;
     }
 
-    const struct home_silo *silo = home_scene_find(plan->scene, incarnation);
-    return silo == NULL ? NULL : &plan->tallies[silo - plan->scene->silos];
+    const struct home_silo *silo = home_plan_find_silo(plan->input, incarnation);
+    return silo == NULL ? NULL : &plan->tallies[silo - plan->input->silos];
 }
 
 /* A term is the time of the slot's last move. It lies in the future if the clock was set back. */
@@ -73,14 +73,14 @@ static void count_slot(struct load_plan *plan, uint32_t index)
 {
     const struct home_slot *slot = &plan->slots[index];
     struct load_tally *holder = tally_of(plan, slot->holder), *target = tally_of(plan, slot->target);
-    struct load_tally *giver = has_just_moved(plan, slot) ? tally_of(plan, slot->counts_for) : NULL;
-    plan->givers[index] = NOBODY;
+    struct load_tally *source = has_just_moved(plan, slot) ? tally_of(plan, slot->counts_for) : NULL;
+    plan->sources[index] = NOBODY;
     if (holder == NULL) {
         return;
     }
 
-    if (giver != NULL && giver != holder) {
-        giver->has_given = true;
+    if (source != NULL && source != holder) {
+        source->has_given = true;
     }
 
     if (target != NULL) {
@@ -91,39 +91,39 @@ static void count_slot(struct load_plan *plan, uint32_t index)
     }
 
     holder->held++;
-    if (!slot->is_pinned && !plan->scene->rests[index] && !has_just_moved(plan, slot)) {
-        plan->givers[index] = (uint32_t)(holder - plan->tallies);
+    if (!slot->is_pinned && !plan->input->rests[index] && !has_just_moved(plan, slot)) {
+        plan->sources[index] = (uint32_t)(holder - plan->tallies);
     }
 }
 
 static bool is_compared(const struct load_plan *plan, uint32_t silo)
 {
-    const struct home_silo *planned = &plan->scene->silos[silo];
+    const struct home_silo *planned = &plan->input->silos[silo];
     return planned->role == HOME_TAKES && planned->rank == plan->rank && !planned->is_waiting;
 }
 
-static bool may_move(const struct load_plan *plan, uint32_t giver, uint32_t taker)
+static bool may_move(const struct load_plan *plan, uint32_t source, uint32_t taker)
 {
-    const struct home_plan_input *scene = plan->scene;
-    return taker != giver && is_compared(plan, taker) && !scene->silos[taker].is_unhealthy &&
-           plan->tallies[giver].leaving < scene->moves_from && plan->tallies[taker].arriving < scene->moves_to &&
-           home_plan_may_give(scene, &scene->silos[giver], &scene->silos[taker]);
+    const struct home_plan_input *input = plan->input;
+    return taker != source && is_compared(plan, taker) && !input->silos[taker].is_unhealthy &&
+           plan->tallies[source].leaving < input->moves_from && plan->tallies[taker].arriving < input->moves_to &&
+           home_plan_may_give(input, &input->silos[source], &input->silos[taker]);
 }
 
 static void begin_move(struct load_plan *plan, uint32_t index, uint32_t taker)
 {
     struct home_slot *slot = &plan->slots[index];
-    const uint32_t giver = plan->givers[index];
+    const uint32_t source = plan->sources[index];
 
-    plan->givers[index] = NOBODY;
-    plan->tallies[giver].held--;
-    plan->tallies[giver].leaving++;
+    plan->sources[index] = NOBODY;
+    plan->tallies[source].held--;
+    plan->tallies[source].leaving++;
     plan->tallies[taker].held++;
     plan->tallies[taker].arriving++;
-    plan->loads->silos[giver]->load -= plan->loads->slots[index];
+    plan->loads->silos[source]->load -= plan->loads->slots[index];
     plan->loads->silos[taker]->load += plan->loads->slots[index];
 
-    slot->target = plan->scene->silos[taker].incarnation;
+    slot->target = plan->input->silos[taker].incarnation;
     slot->target_term = HOME_TERM_NEW;
     if (slot->counts_for == 0) {
         slot->counts_for = slot->holder;
@@ -133,11 +133,11 @@ static void begin_move(struct load_plan *plan, uint32_t index, uint32_t taker)
 /* ---- unhealthy silos ---- */
 
 /* The healthy silo with the fewest slots, if it has fewer than `most`; else NOBODY. */
-static uint32_t find_helper(const struct load_plan *plan, uint32_t giver, uint32_t most)
+static uint32_t find_helper(const struct load_plan *plan, uint32_t source, uint32_t most)
 {
     uint32_t best = NOBODY;
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
-        if (plan->tallies[i].held < most && may_move(plan, giver, i)) {
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
+        if (plan->tallies[i].held < most && may_move(plan, source, i)) {
             best = i;
             most = plan->tallies[i].held;
         }
@@ -149,7 +149,7 @@ static uint32_t find_helper(const struct load_plan *plan, uint32_t giver, uint32
 static void relieve_unhealthy(struct load_plan *plan)
 {
     uint32_t silos = 0, slots = 0;
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
         if (is_compared(plan, i)) {
             silos++;
             slots += plan->tallies[i].held;
@@ -158,13 +158,13 @@ static void relieve_unhealthy(struct load_plan *plan)
     const uint32_t share = silos == 0 ? 0 : (slots + silos - 1) / silos, half = (share + 1) / 2;
 
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-        const uint32_t giver = plan->givers[slot];
-        if (giver == NOBODY || !plan->scene->silos[giver].is_unhealthy || !is_compared(plan, giver) ||
-            plan->tallies[giver].held <= half) {
+        const uint32_t source = plan->sources[slot];
+        if (source == NOBODY || !plan->input->silos[source].is_unhealthy || !is_compared(plan, source) ||
+            plan->tallies[source].held <= half) {
             continue;
         }
 
-        const uint32_t helper = find_helper(plan, giver, share + half);
+        const uint32_t helper = find_helper(plan, source, share + half);
         if (helper != NOBODY) {
             begin_move(plan, slot, helper);
         }
@@ -202,9 +202,9 @@ static double find_mean(struct load_plan *plan)
     double load = 0, weight = 0, calls = 0;
     bool is_idle = true;
 
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
         const struct home_load *silo = plan->loads->silos[i];
-        if (!is_compared(plan, i) || plan->scene->silos[i].is_unhealthy) {
+        if (!is_compared(plan, i) || plan->input->silos[i].is_unhealthy) {
             continue;
         }
         healthy++;
@@ -242,15 +242,15 @@ static void judge_silo(const struct load_plan *plan, uint32_t index, double call
 static void judge_silos(const struct load_plan *plan, double calls)
 {
     struct home_load *const *silos = plan->loads->silos;
-    bool has_giver = false;
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+    bool has_source = false;
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
         if (has_level(plan, i)) {
             judge_silo(plan, i, calls);
-            has_giver |= silos[i]->gives && plan->tallies[i].small_load > 0;
+            has_source |= silos[i]->gives && plan->tallies[i].small_load > 0;
         }
     }
 
-    for (uint32_t i = 0; has_giver && i < plan->scene->silo_count; i++) {
+    for (uint32_t i = 0; has_source && i < plan->input->silo_count; i++) {
         silos[i]->gives |= has_level(plan, i) && level_of(plan, i) > FITS;
     }
 }
@@ -259,7 +259,7 @@ static void judge_silos(const struct load_plan *plan, double calls)
 
 static bool is_small(const struct load_plan *plan, uint32_t slot)
 {
-    return level_on(plan, plan->givers[slot], plan->loads->slots[slot]) <= SMALL;
+    return level_on(plan, plan->sources[slot], plan->loads->slots[slot]) <= SMALL;
 }
 
 /* is_firm: without the small slots, which the silo could pass on. */
@@ -268,11 +268,11 @@ static double level_by(const struct load_plan *plan, uint32_t silo, bool is_firm
     return level_of(plan, silo) - (is_firm ? level_on(plan, silo, plan->tallies[silo].small_load) : 0);
 }
 
-static uint32_t fullest_giver(const struct load_plan *plan)
+static uint32_t fullest_source(const struct load_plan *plan)
 {
     uint32_t best = NOBODY;
     double most = 1;
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
         if (plan->tallies[i].held > 0 && !plan->tallies[i].is_done && is_measured(plan, i) &&
             level_of(plan, i) > most) {
             best = i;
@@ -282,13 +282,13 @@ static uint32_t fullest_giver(const struct load_plan *plan)
     return best;
 }
 
-static uint32_t emptiest_taker(const struct load_plan *plan, uint32_t giver, bool is_firm)
+static uint32_t emptiest_taker(const struct load_plan *plan, uint32_t source, bool is_firm)
 {
     uint32_t best = NOBODY;
     double least = 1;
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
         if (is_measured(plan, i) && !plan->tallies[i].has_given && level_by(plan, i, is_firm) < least &&
-            may_move(plan, giver, i)) {
+            may_move(plan, source, i)) {
             best = i;
             least = level_by(plan, i, is_firm);
         }
@@ -296,21 +296,21 @@ static uint32_t emptiest_taker(const struct load_plan *plan, uint32_t giver, boo
     return best;
 }
 
-/* The giver's slot whose move lowers the sum of squares most, or NOBODY. */
-static uint32_t best_slot(const struct load_plan *plan, uint32_t giver, uint32_t taker, bool is_firm)
+/* The source silo's slot whose move lowers the sum of squares most, or NOBODY. */
+static uint32_t best_slot(const struct load_plan *plan, uint32_t source, uint32_t taker, bool is_firm)
 {
-    const double high = level_by(plan, giver, is_firm), low = level_by(plan, taker, is_firm);
+    const double high = level_by(plan, source, is_firm), low = level_by(plan, taker, is_firm);
     const double limit = is_firm || high - MARGIN < FITS ? high - MARGIN : FITS;
 
     uint32_t best = NOBODY;
     double best_gain = 0;
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-        if (plan->givers[slot] != giver || (is_firm && is_small(plan, slot))) {
+        if (plan->sources[slot] != source || (is_firm && is_small(plan, slot))) {
             continue;
         }
 
         const double load = plan->loads->slots[slot];
-        const double falls = level_on(plan, giver, load), rises = level_on(plan, taker, load);
+        const double falls = level_on(plan, source, load), rises = level_on(plan, taker, load);
         const double gain = load * (2 * (high - low) - falls - rises);
         if (gain > best_gain && low + rises <= limit) {
             best = slot;
@@ -320,28 +320,28 @@ static uint32_t best_slot(const struct load_plan *plan, uint32_t giver, uint32_t
     return best;
 }
 
-/* False: the giver has nothing to give in this way. */
-static bool give_slot(struct load_plan *plan, uint32_t giver, bool is_firm)
+/* False: the source silo has nothing to give in this way. */
+static bool give_slot(struct load_plan *plan, uint32_t source, bool is_firm)
 {
     struct home_load *const *silos = plan->loads->silos;
-    const uint32_t taker = emptiest_taker(plan, giver, is_firm);
+    const uint32_t taker = emptiest_taker(plan, source, is_firm);
     if (taker == NOBODY) {
         return false;
     }
 
-    const bool must_give = silos[giver]->gives && level_by(plan, giver, is_firm) > (is_firm ? TOO_BUSY : ENOUGH);
+    const bool must_give = silos[source]->gives && level_by(plan, source, is_firm) > (is_firm ? TOO_BUSY : ENOUGH);
     const bool must_feed = !is_firm && silos[taker]->starves && level_of(plan, taker) < FED;
     if (!must_give && !must_feed) {
         return false;
     }
 
-    const uint32_t slot = best_slot(plan, giver, taker, is_firm);
+    const uint32_t slot = best_slot(plan, source, taker, is_firm);
     if (slot == NOBODY) {
         return false;
     }
 
     if (is_small(plan, slot)) {
-        plan->tallies[giver].small_load -= plan->loads->slots[slot];
+        plan->tallies[source].small_load -= plan->loads->slots[slot];
     }
     begin_move(plan, slot, taker);
     silos[taker]->gives |= level_of(plan, taker) > FITS;
@@ -358,33 +358,33 @@ static void even_out_load(struct load_plan *plan)
     }
 
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-        if (plan->givers[slot] != NOBODY && has_level(plan, plan->givers[slot]) && is_small(plan, slot)) {
-            plan->tallies[plan->givers[slot]].small_load += plan->loads->slots[slot];
+        if (plan->sources[slot] != NOBODY && has_level(plan, plan->sources[slot]) && is_small(plan, slot)) {
+            plan->tallies[plan->sources[slot]].small_load += plan->loads->slots[slot];
         }
     }
     judge_silos(plan, calls);
 
-    for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
-        bool has_given = give_slot(plan, giver, false);
+    for (uint32_t source = fullest_source(plan); source != NOBODY; source = fullest_source(plan)) {
+        bool has_given = give_slot(plan, source, false);
         if (!has_given) {
-            has_given = give_slot(plan, giver, true);
+            has_given = give_slot(plan, source, true);
         }
-        plan->tallies[giver].is_done = !has_given;
+        plan->tallies[source].is_done = !has_given;
     }
 }
 
-qvt_status home_load_plan(const struct home_plan_input *scene, const struct home_loads *loads,
+qvt_status home_load_plan(const struct home_plan_input *input, const struct home_loads *loads,
                           struct home_slot slots[HOME_SLOTS])
 {
-    if (scene->counts_only) {
+    if (input->counts_only) {
         return QVT_OK;
     }
 
-    struct load_plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+    struct load_plan *plan = calloc(1, sizeof *plan + input->silo_count * sizeof plan->tallies[0]);
     if (plan == NULL) {
         return QVT_NO_MEMORY;
     }
-    plan->scene = scene;
+    plan->input = input;
     plan->loads = loads;
     plan->slots = slots;
 

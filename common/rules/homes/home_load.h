@@ -41,13 +41,13 @@ struct home_load {
 };
 
 struct home_loads {
-    struct home_load **silos;   /* for each silo of the scene */
+    struct home_load **silos;   /* for each silo of the input */
     uint32_t slots[HOME_SLOTS]; /* 0: next to none, or not known */
     int64_t now_us;             /* by the clock that terms come from */
 };
 
 /* Begins moves. NO_MEMORY leaves the slots as they were. */
-QVT_MUST_CHECK qvt_status home_load_plan(const struct home_plan_input *scene, const struct home_loads *loads,
+QVT_MUST_CHECK qvt_status home_load_plan(const struct home_plan_input *input, const struct home_loads *loads,
                                          struct home_slot slots[HOME_SLOTS]);
 
 #endif

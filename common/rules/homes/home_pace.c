@@ -1,6 +1,9 @@
-/* A silo gets HOME_PACE_LEAST moves, and one more for each move that it has finished in the last period. So callers
- * wait for about that period and the saves of HOME_PACE_LEAST slots. If moves are quick, their number soon reaches
- * HOME_PACE_MOST.
+/* Sets the pace of each silo, which is how many of its slots may move away at a time, and then calls home_plan. It
+ * learns how long moves take by comparing the slots with those of its last call. The only failure is NO_MEMORY.
+ *
+ * A silo gets HOME_PACE_LEAST moves, and one more for each move that it has finished in the last period (period_us). So
+ * callers wait for about that period and the saves of HOME_PACE_LEAST slots. If moves are quick, their number soon
+ * reaches HOME_PACE_MOST.
  *
  * A move can also be slow although the holder has idle threads, as with a slow store or a slow save. More moves at a
  * time would then cost nothing. So the period is longer than the silo's first moves took, which had no queue in front
@@ -15,8 +18,8 @@
 #define PERIOD_LEAST_US INT64_C(100000)
 
 struct home_timed_move {
-    uint64_t giver; /* an incarnation; 0: the slot has not moved, or its move was given up */
-    uint64_t term;  /* under which the giver held the slot */
+    uint64_t source; /* the old holder's incarnation; 0: the slot has not moved, or its move was given up */
+    uint64_t term;   /* under which the source silo held the slot */
     int64_t began_us;
     int64_t finished_us;
     bool is_finished;
@@ -39,15 +42,15 @@ void home_pace_deinit(struct home_pace *pace)
 
 static void record_move(struct home_timed_move *move, const struct home_slot *slot, int64_t now_us)
 {
-    const bool was_moving = move->giver != 0 && !move->is_finished;
+    const bool was_moving = move->source != 0 && !move->is_finished;
     if (was_moving && slot->target != 0 && slot->term == move->term) {
         return;
     }
 
     if (slot->target != 0) {
-        *move = (struct home_timed_move){.giver = slot->holder, .term = slot->term, .began_us = now_us};
-    } else if (was_moving && slot->holder == move->giver) {
-        *move = (struct home_timed_move){.giver = 0};
+        *move = (struct home_timed_move){.source = slot->holder, .term = slot->term, .began_us = now_us};
+    } else if (was_moving && slot->holder == move->source) {
+        *move = (struct home_timed_move){.source = 0};
     } else if (was_moving) {
         move->is_finished = true;
         move->finished_us = now_us;
@@ -65,75 +68,75 @@ static bool record_moves(struct home_pace *pace, const struct home_slot slots[HO
     return has_moves;
 }
 
-static void add_to_giver(struct source_silo *giver, const struct home_timed_move *move)
+static void add_to_source(struct source_silo *source, const struct home_timed_move *move)
 {
-    if (!giver->has_moves || move->began_us < giver->first_began_us) {
-        giver->has_moves = true;
-        giver->first_began_us = move->began_us;
-        giver->first_count = 0;
-        giver->first_took_us = 0;
+    if (!source->has_moves || move->began_us < source->first_began_us) {
+        source->has_moves = true;
+        source->first_began_us = move->began_us;
+        source->first_count = 0;
+        source->first_took_us = 0;
     }
 
-    if (move->is_finished && move->began_us == giver->first_began_us) {
-        giver->first_count++;
-        giver->first_took_us += move->finished_us - move->began_us;
+    if (move->is_finished && move->began_us == source->first_began_us) {
+        source->first_count++;
+        source->first_took_us += move->finished_us - move->began_us;
     }
-    if (move->is_finished && move->began_us > giver->finished_began_us) {
-        giver->finished_began_us = move->began_us;
+    if (move->is_finished && move->began_us > source->finished_began_us) {
+        source->finished_began_us = move->began_us;
     }
 }
 
-static int64_t period_us(const struct source_silo *giver)
+static int64_t period_us(const struct source_silo *source)
 {
-    const int64_t mean_us = giver->first_count == 0 ? 0 : giver->first_took_us / giver->first_count;
+    const int64_t mean_us = source->first_count == 0 ? 0 : source->first_took_us / source->first_count;
     return longer_of(mean_us * 3 / 2, PERIOD_LEAST_US);
 }
 
-/* Whether the giver may have one more move because of this one. A move that a younger one has overtaken probably waits
- * for a long call. One that has failed before may well fail again. Neither must hold up the other slots. */
+/* Whether the source silo may have one more move because of this one. A move that a younger one has overtaken probably
+ * waits for a long call. One that has failed before may well fail again. Neither must hold up the other slots. */
 static bool makes_room(const struct home_timed_move *move, const struct home_slot *slot,
-                       const struct source_silo *giver, int64_t now_us)
+                       const struct source_silo *source, int64_t now_us)
 {
     if (move->is_finished) {
-        return now_us - move->finished_us <= period_us(giver);
+        return now_us - move->finished_us <= period_us(source);
     }
-    return move->began_us < giver->finished_began_us || slot->failure != MOVE_FAILURE_UNSPECIFIED;
+    return move->began_us < source->finished_began_us || slot->failure != MOVE_FAILURE_UNSPECIFIED;
 }
 
-static qvt_status set_paces(const struct home_pace *pace, struct home_plan_input *scene,
+static qvt_status set_paces(const struct home_pace *pace, struct home_plan_input *input,
                             const struct home_slot slots[HOME_SLOTS], int64_t now_us)
 {
-    /* The extra giver stands for all silos that the scene does not have. */
-    struct source_silo *givers = calloc(scene->silo_count + 1, sizeof *givers);
+    /* The extra entry stands for all source silos that the input does not have. */
+    struct source_silo *sources = calloc(input->silo_count + 1, sizeof *sources);
     uint32_t indexes[HOME_SLOTS];
-    if (givers == NULL) {
+    if (sources == NULL) {
         return QVT_NO_MEMORY;
     }
 
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        const struct home_silo *silo = home_scene_find(scene, pace->moves[i].giver);
-        indexes[i] = silo == NULL ? scene->silo_count : (uint32_t)(silo - scene->silos);
-        add_to_giver(&givers[indexes[i]], &pace->moves[i]);
+        const struct home_silo *silo = home_plan_find_silo(input, pace->moves[i].source);
+        indexes[i] = silo == NULL ? input->silo_count : (uint32_t)(silo - input->silos);
+        add_to_source(&sources[indexes[i]], &pace->moves[i]);
     }
 
-    for (uint32_t i = 0; i < scene->silo_count; i++) {
-        scene->silos[i].pace = scene->silos[i].awaits_proxies ? HOME_PACE_BEHIND_PROXIES : HOME_PACE_LEAST;
+    for (uint32_t i = 0; i < input->silo_count; i++) {
+        input->silos[i].pace = input->silos[i].awaits_proxies ? HOME_PACE_BEHIND_PROXIES : HOME_PACE_LEAST;
     }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        if (indexes[i] < scene->silo_count && makes_room(&pace->moves[i], &slots[i], &givers[indexes[i]], now_us)) {
-            scene->silos[indexes[i]].pace++;
+        if (indexes[i] < input->silo_count && makes_room(&pace->moves[i], &slots[i], &sources[indexes[i]], now_us)) {
+            input->silos[indexes[i]].pace++;
         }
     }
 
-    free(givers);
+    free(sources);
     return QVT_OK;
 }
 
-qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS],
+qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *input, struct home_slot slots[HOME_SLOTS],
                           int64_t now_us)
 {
-    if (!scene->is_paced) {
-        return home_plan(scene, slots);
+    if (!input->is_paced) {
+        return home_plan(input, slots);
     }
 
     if (pace->moves == NULL) {
@@ -144,8 +147,8 @@ qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *scene,
     }
 
     (void)record_moves(pace, slots, now_us);
-    QVT_TRY(set_paces(pace, scene, slots, now_us));
-    QVT_TRY(home_plan(scene, slots));
+    QVT_TRY(set_paces(pace, input, slots, now_us));
+    QVT_TRY(home_plan(input, slots));
 
     /* The new moves are recorded at once, so that their times include the write to the store. */
     if (!record_moves(pace, slots, now_us)) {

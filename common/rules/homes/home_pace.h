@@ -25,9 +25,9 @@ struct home_pace {
 
 void home_pace_deinit(struct home_pace *pace);
 
-/* As home_plan. If scene.is_paced, it first compares the slots with those of the last call, and sets the pace of each
+/* As home_plan. If input->is_paced, it first compares the slots with those of the last call, and sets the pace of each
  * silo. */
-QVT_MUST_CHECK qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *scene,
+QVT_MUST_CHECK qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *input,
                                          struct home_slot slots[HOME_SLOTS], int64_t now_us);
 
 #endif

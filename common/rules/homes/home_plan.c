@@ -66,18 +66,18 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
     };
 }
 
-const struct home_silo *home_scene_find(const struct home_plan_input *scene, uint64_t incarnation)
+const struct home_silo *home_plan_find_silo(const struct home_plan_input *input, uint64_t incarnation)
 {
-    uint32_t low = 0, high = scene->silo_count;
+    uint32_t low = 0, high = input->silo_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (scene->silos[middle].incarnation < incarnation) {
+        if (input->silos[middle].incarnation < incarnation) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return low < scene->silo_count && scene->silos[low].incarnation == incarnation ? &scene->silos[low] : NULL;
+    return low < input->silo_count && input->silos[low].incarnation == incarnation ? &input->silos[low] : NULL;
 }
 
 void home_slot_hand_over(struct home_slot *slot)
@@ -110,16 +110,16 @@ struct slot_tally {
     uint32_t arriving;
 };
 
-/* Silos are named by their index in the scene. */
+/* Silos are named by their index in the input. */
 struct slot_plan {
-    const struct home_plan_input *scene;
+    const struct home_plan_input *input;
     struct home_slot *slots;
     uint32_t holders[HOME_SLOTS];
     uint32_t goals[HOME_SLOTS];
     uint32_t counted[HOME_SLOTS]; /* the silo that the slot counted for when the plan began */
     enum home_rank wanted[HOME_SLOTS];
     bool is_settled[HOME_SLOTS];
-    uint64_t gifts[HOME_SLOTS]; /* giver << 32 | taker */
+    uint64_t gifts[HOME_SLOTS]; /* source << 32 | taker */
     uint32_t takers[(HOME_RANKS + 2) * HOME_SLOTS];
     uint32_t taker_count;
     uint32_t blocks; /* a bit for each block that the plan changes for the sake of balance */
@@ -143,15 +143,15 @@ static bool can_take(const struct home_silo *taker, const struct home_silo *hold
     return is_wanted || state_schema_reads(&taker->schema, holder->schema.writes);
 }
 
-bool home_plan_allows(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+bool home_plan_allows(const struct home_plan_input *input, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
                       const struct home_silo *holder, const struct home_silo *taker)
 {
     enum home_rank of_slots[HOME_SLOTS];
-    home_share_choose(scene, slots, of_slots);
+    home_share_choose(input, slots, of_slots);
     const enum home_rank wanted = of_slots[slot];
 
-    for (uint32_t i = 0; i < scene->silo_count; i++) {
-        const struct home_silo *other = &scene->silos[i];
+    for (uint32_t i = 0; i < input->silo_count; i++) {
+        const struct home_silo *other = &input->silos[i];
         if (other->role == HOME_TAKES && cost_of(other, wanted) < cost_of(taker, wanted) &&
             can_take(other, taker, wanted)) {
             return false;
@@ -160,11 +160,11 @@ bool home_plan_allows(const struct home_plan_input *scene, const struct home_slo
     return taker->role == HOME_TAKES && can_take(taker, holder, wanted);
 }
 
-bool home_plan_may_give(const struct home_plan_input *scene, const struct home_silo *giver,
+bool home_plan_may_give(const struct home_plan_input *input, const struct home_silo *source,
                         const struct home_silo *taker)
 {
-    return can_take(taker, giver, HOME_CURRENT) &&
-           !home_links_bar(&scene->links, giver->incarnation, taker->incarnation);
+    return can_take(taker, source, HOME_CURRENT) &&
+           !home_links_bar(&input->links, source->incarnation, taker->incarnation);
 }
 
 /* ---- how things stand ---- */
@@ -175,21 +175,21 @@ static uint32_t index_of(const struct slot_plan *plan, uint64_t incarnation)
         return NOBODY;
     }
 
-    const struct home_silo *silo = home_scene_find(plan->scene, incarnation);
-    return silo == NULL ? NOBODY : (uint32_t)(silo - plan->scene->silos);
+    const struct home_silo *silo = home_plan_find_silo(plan->input, incarnation);
+    return silo == NULL ? NOBODY : (uint32_t)(silo - plan->input->silos);
 }
 
 static enum home_role role_of(const struct slot_plan *plan, uint32_t silo)
 {
-    return silo == NOBODY ? HOME_GONE : plan->scene->silos[silo].role;
+    return silo == NOBODY ? HOME_GONE : plan->input->silos[silo].role;
 }
 
 /* A holder that is gone sends no packets, so it needs no link. */
 static bool can_reach(const struct slot_plan *plan, uint32_t holder, uint32_t taker)
 {
-    const struct home_plan_input *scene = plan->scene;
+    const struct home_plan_input *input = plan->input;
     return role_of(plan, holder) == HOME_GONE ||
-           !home_links_bar(&scene->links, scene->silos[holder].incarnation, scene->silos[taker].incarnation);
+           !home_links_bar(&input->links, input->silos[holder].incarnation, input->silos[taker].incarnation);
 }
 
 static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot)
@@ -200,7 +200,7 @@ static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot
         home_slot_hand_over(slot);
         /* The store may have lost that the holder gave the move up and went on. Under a new term, the target drops its
          * packets. */
-        if (slot->term <= plan->scene->doubtful_term) {
+        if (slot->term <= plan->input->doubtful_term) {
             slot->term = HOME_TERM_NEW;
         }
     } else if (target == HOME_GONE && holder != HOME_ENDED) {
@@ -211,14 +211,14 @@ static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot
 /* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
 static uint32_t find_counted_silo(const struct slot_plan *plan, struct home_slot *slot, uint32_t goal)
 {
-    const struct home_plan_input *scene = plan->scene;
-    const uint32_t giver = index_of(plan, slot->counts_for);
-    if (scene->counts_only || goal == NOBODY || role_of(plan, giver) >= HOME_LEAVES ||
-        scene->silos[giver].rank != scene->silos[goal].rank) {
+    const struct home_plan_input *input = plan->input;
+    const uint32_t source = index_of(plan, slot->counts_for);
+    if (input->counts_only || goal == NOBODY || role_of(plan, source) >= HOME_LEAVES ||
+        input->silos[source].rank != input->silos[goal].rank) {
         slot->counts_for = 0;
         return goal;
     }
-    return giver;
+    return source;
 }
 
 static void count_slot(struct slot_plan *plan, uint32_t index)
@@ -248,15 +248,15 @@ static void count_slot(struct slot_plan *plan, uint32_t index)
 
 static bool is_unhealthy(const struct slot_plan *plan, uint32_t silo)
 {
-    return plan->scene->silos[silo].is_unhealthy && !plan->scene->counts_only;
+    return plan->input->silos[silo].is_unhealthy && !plan->input->counts_only;
 }
 
 /* Lists the silos that take slots. Of those without slots, it lists no more in each rank than there are slots. */
 static void list_takers(struct slot_plan *plan)
 {
     uint32_t idle[HOME_RANKS] = {0};
-    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
-        const struct home_silo *silo = &plan->scene->silos[i];
+    for (uint32_t i = 0; i < plan->input->silo_count; i++) {
+        const struct home_silo *silo = &plan->input->silos[i];
         if (silo->role != HOME_TAKES) {
             continue;
         }
@@ -277,7 +277,7 @@ static void list_takers(struct slot_plan *plan)
  * unhealthy silo count twice. */
 static uint32_t best_taker(const struct slot_plan *plan, uint32_t slot)
 {
-    const struct home_silo *silos = plan->scene->silos;
+    const struct home_silo *silos = plan->input->silos;
     const struct home_silo *holder = plan->holders[slot] == NOBODY ? NULL : &silos[plan->holders[slot]];
     uint32_t best = NOBODY;
     int best_score = 0;
@@ -310,7 +310,7 @@ static bool must_move(const struct slot_plan *plan, uint32_t slot)
         return true;
     }
 
-    const struct home_silo *silos = plan->scene->silos;
+    const struct home_silo *silos = plan->input->silos;
     return cost_of(&silos[best], plan->wanted[slot]) < cost_of(&silos[plan->holders[slot]], plan->wanted[slot]);
 }
 
@@ -379,7 +379,7 @@ static bool is_spare(const struct slot_plan *plan, uint32_t slot)
 
 /* The fullest silo that has a spare slot. Among equally full ones, it prefers a silo with a slot in a block that
  * changes anyway, because watchers get each changed block whole. */
-static uint32_t fullest_giver(const struct slot_plan *plan)
+static uint32_t fullest_source(const struct slot_plan *plan)
 {
     uint32_t best = NOBODY, best_score = 0;
     for (uint32_t i = 0; i < plan->taker_count; i++) {
@@ -412,17 +412,17 @@ static uint32_t richest_block(const struct slot_plan *plan, uint32_t load)
     return best;
 }
 
-/* The emptiest silo of the giver's rank, if it has at least two slots fewer; else NOBODY. */
-static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t giver)
+/* The emptiest silo of the source silo's rank, if it has at least two slots fewer; else NOBODY. */
+static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t source)
 {
-    const struct home_silo *silos = plan->scene->silos;
+    const struct home_silo *silos = plan->input->silos;
     uint32_t best = NOBODY;
-    uint32_t below = plan->tallies[giver].load - 1;
+    uint32_t below = plan->tallies[source].load - 1;
 
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
-        if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank && !silos[taker].is_waiting &&
-            !is_unhealthy(plan, taker) && home_plan_may_give(plan->scene, &silos[giver], &silos[taker])) {
+        if (plan->tallies[taker].load < below && silos[taker].rank == silos[source].rank && !silos[taker].is_waiting &&
+            !is_unhealthy(plan, taker) && home_plan_may_give(plan->input, &silos[source], &silos[taker])) {
             best = taker;
             below = plan->tallies[taker].load;
         }
@@ -430,14 +430,14 @@ static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t giver)
     return best;
 }
 
-/* Lists the gifts that even out the numbers, and returns their number. A gift is one slot from a giver to a taker. If
+/* Lists the gifts that even out the numbers, and returns their number. A gift is one slot from a source to a taker. If
  * a slot rests, no other slot moves instead, because that move would probably fail for the same reason. */
 static uint32_t list_gifts(struct slot_plan *plan)
 {
     uint32_t count = 0;
-    for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
-        struct slot_tally *tally = &plan->tallies[giver];
-        uint32_t taker = emptiest_peer(plan, giver);
+    for (uint32_t source = fullest_source(plan); source != NOBODY; source = fullest_source(plan)) {
+        struct slot_tally *tally = &plan->tallies[source];
+        uint32_t taker = emptiest_peer(plan, source);
         if (taker == NOBODY) {
             tally->spare = 0;
             continue;
@@ -453,16 +453,16 @@ static uint32_t list_gifts(struct slot_plan *plan)
         if (tally->resting > 0) {
             tally->resting--;
         } else {
-            plan->gifts[count++] = (uint64_t)giver << 32 | taker;
+            plan->gifts[count++] = (uint64_t)source << 32 | taker;
         }
     }
     return count;
 }
 
-/* Returns one of the giver's spare slots that does not rest. The giver must have one. */
-static uint32_t pick_spare(struct slot_plan *plan, uint32_t giver)
+/* Returns one of the source silo's spare slots that does not rest. The source silo must have one. */
+static uint32_t pick_spare(struct slot_plan *plan, uint32_t source)
 {
-    struct slot_tally *tally = &plan->tallies[giver];
+    struct slot_tally *tally = &plan->tallies[source];
     for (;;) {
         uint32_t choice = (tally->blocks & plan->blocks) != 0 ? tally->blocks & plan->blocks : tally->blocks;
         uint32_t block = 0;
@@ -471,7 +471,7 @@ static uint32_t pick_spare(struct slot_plan *plan, uint32_t giver)
         }
 
         for (uint32_t slot = block * HOME_BLOCK_SLOTS; slot < (block + 1) * HOME_BLOCK_SLOTS; slot++) {
-            if (plan->holders[slot] == giver && is_spare(plan, slot) && !plan->scene->rests[slot]) {
+            if (plan->holders[slot] == source && is_spare(plan, slot) && !plan->input->rests[slot]) {
                 plan->blocks |= 1u << block;
                 return slot;
             }
@@ -487,13 +487,13 @@ static void balance(struct slot_plan *plan)
         if (is_spare(plan, slot)) {
             plan->tallies[plan->holders[slot]].spare++;
             plan->tallies[plan->holders[slot]].blocks |= 1u << slot / HOME_BLOCK_SLOTS;
-            plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
+            plan->tallies[plan->holders[slot]].resting += plan->input->rests[slot];
         }
     }
 
     /* A silo that has given many slots away because of load keeps the others, because these are probably the hot
      * ones. */
-    for (struct slot_tally *tally = plan->tallies; tally < plan->tallies + plan->scene->silo_count; tally++) {
+    for (struct slot_tally *tally = plan->tallies; tally < plan->tallies + plan->input->silo_count; tally++) {
         tally->spare -= min_u32(tally->lent, tally->spare);
     }
 
@@ -508,46 +508,46 @@ static void balance(struct slot_plan *plan)
 
 static bool has_room_for_move(const struct slot_plan *plan, uint32_t holder, uint32_t goal)
 {
-    const struct home_plan_input *scene = plan->scene;
+    const struct home_plan_input *input = plan->input;
     const uint32_t leaving = plan->tallies[holder].leaving;
-    return leaving < scene->moves_from && (!scene->is_paced || leaving < scene->silos[holder].pace) &&
-           plan->tallies[goal].arriving < scene->moves_to;
+    return leaving < input->moves_from && (!input->is_paced || leaving < input->silos[holder].pace) &&
+           plan->tallies[goal].arriving < input->moves_to;
 }
 
 /* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
 static void step_slot(struct slot_plan *plan, uint32_t index, bool was_moving)
 {
-    const struct home_plan_input *scene = plan->scene;
+    const struct home_plan_input *input = plan->input;
     struct home_slot *slot = &plan->slots[index];
     uint32_t holder = plan->holders[index], goal = plan->goals[index];
 
     if (slot->target == 0 && role_of(plan, holder) == HOME_GONE) {
-        uint64_t heir = goal == holder ? 0 : scene->silos[goal].incarnation;
+        uint64_t heir = goal == holder ? 0 : input->silos[goal].incarnation;
         if (heir != slot->holder) {
             *slot = (struct home_slot){.holder = heir, .term = HOME_TERM_NEW};
         }
-    } else if (!was_moving && goal != holder && !scene->rests[index] && has_room_for_move(plan, holder, goal)) {
+    } else if (!was_moving && goal != holder && !input->rests[index] && has_room_for_move(plan, holder, goal)) {
         plan->tallies[holder].leaving++;
         plan->tallies[goal].arriving++;
-        slot->target = scene->silos[goal].incarnation;
+        slot->target = input->silos[goal].incarnation;
         slot->target_term = HOME_TERM_NEW;
         slot->counts_for = 0;
         slot->is_pinned = false;
-    } else if (!was_moving && goal == holder && !scene->rests[index]) {
+    } else if (!was_moving && goal == holder && !input->rests[index]) {
         /* The slot need not move any more. */
         slot->failure = MOVE_FAILURE_UNSPECIFIED;
         slot->is_from_storage = false;
     }
 }
 
-qvt_status home_plan(const struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS])
+qvt_status home_plan(const struct home_plan_input *input, struct home_slot slots[HOME_SLOTS])
 {
     bool was_moving[HOME_SLOTS];
-    struct slot_plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+    struct slot_plan *plan = calloc(1, sizeof *plan + input->silo_count * sizeof plan->tallies[0]);
     if (plan == NULL) {
         return QVT_NO_MEMORY;
     }
-    plan->scene = scene;
+    plan->input = input;
     plan->slots = slots;
 
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
@@ -555,7 +555,7 @@ qvt_status home_plan(const struct home_plan_input *scene, struct home_slot slots
         count_slot(plan, slot);
     }
 
-    home_share_choose(scene, slots, plan->wanted);
+    home_share_choose(input, slots, plan->wanted);
     list_takers(plan);
     find_slots_to_move(plan);
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {

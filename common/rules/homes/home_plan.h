@@ -41,7 +41,7 @@ struct home_silo {
     bool is_unhealthy;
     bool is_waiting;     /* it is new, and takes only slots that must move (rules/homes/home_joins.h) */
     bool awaits_proxies; /* its moves wait for reports of proxies, so few moves at a time would gain little */
-    uint32_t pace; /* if the scene is paced: how many of its slots may move away at a time (rules/homes/home_pace.h) */
+    uint32_t pace;       /* with is_paced: how many of its slots may move away at a time (rules/homes/home_pace.h) */
 };
 
 struct home_plan_input {
@@ -64,19 +64,19 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
                                 const struct placement_state *state);
 
 /* The silo with this incarnation, or NULL. */
-const struct home_silo *home_scene_find(const struct home_plan_input *scene, uint64_t incarnation);
+const struct home_silo *home_plan_find_silo(const struct home_plan_input *input, uint64_t incarnation);
 
 /* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder
  * is NULL, the schema of its states does not count. */
-bool home_plan_allows(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+bool home_plan_allows(const struct home_plan_input *input, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
                       const struct home_silo *holder, const struct home_silo *taker);
 
-/* Whether the taker can read the giver's states, and no failed link is between them. Both have the same rank. */
-bool home_plan_may_give(const struct home_plan_input *scene, const struct home_silo *giver,
+/* Whether the taker can read the source silo's states, and no failed link is between them. Both have the same rank. */
+bool home_plan_may_give(const struct home_plan_input *input, const struct home_silo *source,
                         const struct home_silo *taker);
 
 /* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
-QVT_MUST_CHECK qvt_status home_plan(const struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS]);
+QVT_MUST_CHECK qvt_status home_plan(const struct home_plan_input *input, struct home_slot slots[HOME_SLOTS]);
 
 /* Ends a move: the target becomes the holder. */
 void home_slot_hand_over(struct home_slot *slot);

@@ -8,7 +8,7 @@
 #include "rules/homes/home_plan.h"
 
 /* Sets the rank that each slot wants: that of its share, or HOME_CURRENT. */
-void home_share_choose(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS],
+void home_share_choose(const struct home_plan_input *input, const struct home_slot slots[HOME_SLOTS],
                        enum home_rank wanted[HOME_SLOTS]);
 
 #endif

@@ -10,10 +10,10 @@
  * 5. response.c encodes the silos. The answer is cached, and demand.c counts the find.
  *
  * Two cases replace step 4. If the actor has a home, which is the one silo that may run it, find_home (home.c) answers.
- * If the type has very many silos, find_many (many_silos.c) gives the same answer in several turns.
+ * If the type has very many silos, large_find_answer (many_silos.c) gives the same answer in several turns.
  *
- * A pick takes the same steps, but routes_pick (common/rules/routes.c) orders the silos. Without an actor id, it takes a
- * random slot, so its answer is not cached.
+ * A pick takes the same steps, but routes_pick (common/rules/routes.c) orders the silos. Without an actor id, it takes
+ * a random slot, so its answer is not cached.
  *
  * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
  * not admitted, or for the reasons of any read (read.h). */
@@ -54,17 +54,17 @@ struct placement_result {
 
 /* ---- place ---- */
 
-static qvt_status reserve_choice(struct placement_result *choice, struct buf *memory)
+static qvt_status reserve_placement_result(struct placement_result *placement, struct buf *memory)
 {
-    const size_t each = sizeof(*choice->candidates) + sizeof(*choice->hosts) + sizeof(*choice->dropped) +
-                        sizeof(*choice->order) + sizeof(*choice->drops);
-    QVT_TRY(buf_reserve(memory, (choice->count + (size_t)1) * each));
+    const size_t each = sizeof(*placement->candidates) + sizeof(*placement->hosts) + sizeof(*placement->dropped) +
+                        sizeof(*placement->order) + sizeof(*placement->drops);
+    QVT_TRY(buf_reserve(memory, (placement->count + (size_t)1) * each));
 
-    choice->candidates = (void *)memory->data;
-    choice->hosts = (void *)(choice->candidates + choice->count);
-    choice->dropped = (void *)(choice->hosts + choice->count);
-    choice->order = (void *)(choice->dropped + choice->count);
-    choice->drops = (void *)(choice->order + choice->count);
+    placement->candidates = (void *)memory->data;
+    placement->hosts = (void *)(placement->candidates + placement->count);
+    placement->dropped = (void *)(placement->hosts + placement->count);
+    placement->order = (void *)(placement->dropped + placement->count);
+    placement->drops = (void *)(placement->order + placement->count);
     return QVT_OK;
 }
 
@@ -96,7 +96,7 @@ qvt_status find_read_query(const struct read *read, const find_request *request,
 static qvt_status choose_silos(const struct read *read, const struct placement_query *query,
                                const find_request *request, struct placement_result *out, qvt_error *error)
 {
-    if (reserve_choice(out, &read->api->candidates) != QVT_OK) {
+    if (reserve_placement_result(out, &read->api->candidates) != QVT_OK) {
         (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return QVT_NO_MEMORY;
     }
@@ -123,33 +123,33 @@ static int compare_hosts(const void *a, const void *b)
 }
 
 /* Sorts by silo id, so that the same query has the same answer on every replica. */
-static void encode_dropped_silos(struct encoder *encoder, const struct placement_result *choice)
+static void encode_dropped_silos(struct encoder *encoder, const struct placement_result *placement)
 {
     size_t count = 0;
-    for (uint32_t i = 0; i < choice->count; i++) {
-        if (choice->drops[i] != DROP_REASON_UNSPECIFIED) {
-            choice->dropped[count++] = &choice->hosts[i];
+    for (uint32_t i = 0; i < placement->count; i++) {
+        if (placement->drops[i] != DROP_REASON_UNSPECIFIED) {
+            placement->dropped[count++] = &placement->hosts[i];
         }
     }
 
-    qsort(choice->dropped, count, sizeof(*choice->dropped), compare_hosts);
+    qsort(placement->dropped, count, sizeof(*placement->dropped), compare_hosts);
     for (size_t i = 0; i < count; i++) {
-        const struct mirror_host *host = choice->dropped[i];
-        find_encode_dropped(encoder, host->silo, host->version, choice->drops[host - choice->hosts]);
+        const struct mirror_host *host = placement->dropped[i];
+        find_encode_dropped(encoder, host->silo, host->version, placement->drops[host - placement->hosts]);
     }
 }
 
-static void encode_choice(struct encoder *encoder, const struct placement_result *choice, bool explain)
+static void encode_placement_result(struct encoder *encoder, const struct placement_result *placement, bool explain)
 {
-    for (uint32_t i = 0; i < choice->chosen; i++) {
-        const struct mirror_host *host = &choice->hosts[choice->order[i]];
+    for (uint32_t i = 0; i < placement->chosen; i++) {
+        const struct mirror_host *host = &placement->hosts[placement->order[i]];
         find_encode_chosen(encoder, host->silo, host->version);
     }
-    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, choice->empty);
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, placement->empty);
     if (explain) {
-        encode_dropped_silos(encoder, choice);
+        encode_dropped_silos(encoder, placement);
     }
-    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, choice->other_version);
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, placement->other_version);
 }
 
 /* ---- the cache of answers ---- */
@@ -193,13 +193,13 @@ static qvt_status find_silos(struct read *read, const find_request *request, con
                              qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    struct placement_result choice = {.count = mirror_candidate_count(read->mirror, actor_type)};
-    if (choice.count > read->api->silos_a_turn) {
-        return find_many(read, request, query, error);
+    struct placement_result placement = {.count = mirror_candidate_count(read->mirror, actor_type)};
+    if (placement.count > read->api->silos_a_turn) {
+        return large_find_answer(read, request, query, error);
     }
 
-    QVT_TRY(choose_silos(read, query, request, &choice, error));
-    encode_choice(&read->encoder, &choice, request->explain);
+    QVT_TRY(choose_silos(read, query, request, &placement, error));
+    encode_placement_result(&read->encoder, &placement, request->explain);
     return QVT_OK;
 }
 
@@ -225,18 +225,19 @@ static void cache_and_count(struct read *read, const find_request *request)
 static qvt_status answer_find(struct read *read, const void *message, qvt_error *error)
 {
     const find_request *request = message;
-    struct parsed_query asked;
-    QVT_TRY(find_read_query(read, request, &asked, error));
+    struct parsed_query parsed_query;
+    QVT_TRY(find_read_query(read, request, &parsed_query, error));
     if (takes_random_slot(request)) {
-        placement_ask_for_slot(&asked.query, (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));
+        placement_ask_for_slot(&parsed_query.query,
+                               (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));
     }
     if (request->pick) {
-        encode_varint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_PICKED_SLOT, asked.query.slot);
+        encode_varint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_PICKED_SLOT, parsed_query.query.slot);
     }
 
-    qvt_status status = find_home(read, request, &asked.query, error);
+    qvt_status status = find_home(read, request, &parsed_query.query, error);
     if (status == QVT_NOT_FOUND) {
-        status = find_silos(read, request, &asked.query, error);
+        status = find_silos(read, request, &parsed_query.query, error);
     }
     QVT_TRY(status);
 

@@ -393,8 +393,8 @@ static qvt_status prepare(struct large_find *find, const struct read *read,
     return prepare_groups(find, &placement, query);
 }
 
-qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                     const struct placement_query *query, qvt_error *error)
+qvt_status large_find_answer(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                             const struct placement_query *query, qvt_error *error)
 {
     struct large_find *find = calloc(1, sizeof(*find));
     if (find == NULL) {

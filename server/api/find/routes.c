@@ -168,14 +168,14 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     struct routes_call *call = read->plan->data;
     const Quark__Version__V1__FindCompatibleSilosRequest find = as_find(request);
     const qvt_slice actor_type = qvt_slice_text(find.actor_type);
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     struct hosts hosts = {.count = 0};
     struct routes *routes = NULL;
-    QVT_TRY(find_read_query(read, &find, &asked, error));
+    QVT_TRY(find_read_query(read, &find, &parsed_query, error));
 
-    qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &asked.query);
+    qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &parsed_query.query);
     if (status == QVT_NOT_FOUND) {
-        status = route_to_all(&routes, &hosts, read, actor_type, &asked.query);
+        status = route_to_all(&routes, &hosts, read, actor_type, &parsed_query.query);
     }
     if (status != QVT_OK) {
         return mirror_homes_error(status, find.actor_type, error);

@@ -105,7 +105,7 @@ static bool is_loading(const struct api *api)
     return false;
 }
 
-static void answer_waiting_list(struct api *api, const struct waiting_list_call *waiting, const qvt_error *error)
+static void answer_waiting_list(struct api *api, const struct waiting_list_call *call, const qvt_error *error)
 {
     qvt_error silence;
     if (error == NULL && api->list_outage.since_us != 0) {
@@ -114,9 +114,9 @@ static void answer_waiting_list(struct api *api, const struct waiting_list_call 
     }
 
     if (error != NULL) {
-        answer_fail(waiting->unary, error);
+        answer_fail(call->unary, error);
     } else {
-        answer_list(api, waiting->unary, waiting->request);
+        answer_list(api, call->unary, call->request);
     }
 }
 
@@ -140,13 +140,13 @@ API_HANDLER(handle_list_clusters, ListClusters)
         return;
     }
 
-    struct waiting_list_call *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
-    if (waiting == NULL) {
+    struct waiting_list_call *call = qvt_rpc_unary_alloc(unary, sizeof(*call));
+    if (call == NULL) {
         answer_fail_without_memory(unary);
         return;
     }
-    *waiting = (struct waiting_list_call){.unary = unary, .request = request, .listing = api->listings + 1};
-    list_push_back(&api->cluster_lists, &waiting->link);
+    *call = (struct waiting_list_call){.unary = unary, .request = request, .listing = api->listings + 1};
+    list_push_back(&api->cluster_lists, &call->link);
     api_wake(api);
 }
 

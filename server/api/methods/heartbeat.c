@@ -80,100 +80,100 @@ static qvt_status find_cluster(struct api *api, const heartbeat_request *request
 
 /* Counts the heartbeat, and passes its reports on. Returns whether the guard wants the silo's votes. Call it only for a
  * heartbeat that is answered, because the silo sends the calls of the others again. silo may be NULL. */
-static bool record_heartbeat(const struct heartbeat_call *beat, const struct mirror_silo *silo)
+static bool record_heartbeat(const struct heartbeat_call *call, const struct mirror_silo *silo)
 {
-    beat->cluster->api->metrics.heartbeats++;
+    call->cluster->api->metrics.heartbeats++;
     if (silo == NULL) {
         return false;
     }
 
-    struct controller *controller = beat->cluster->controller;
+    struct controller *controller = call->cluster->controller;
     const bool wants_votes =
-        calls_count_heartbeat(controller_calls(controller), controller_proxies(controller), silo, beat->request);
-    loads_on_heartbeat(controller_loads(controller), silo, beat->request);
-    cluster_touch(beat->cluster);
+        calls_count_heartbeat(controller_calls(controller), controller_proxies(controller), silo, call->request);
+    loads_on_heartbeat(controller_loads(controller), silo, call->request);
+    cluster_touch(call->cluster);
     return wants_votes;
 }
 
 /* If the silo drains, reports to its drain whether it is empty, and encodes the drain's phase. silo may be NULL. */
-static void answer_drain(struct encoder *encoder, const struct heartbeat_call *beat, const struct mirror_silo *silo)
+static void answer_drain(struct encoder *encoder, const struct heartbeat_call *call, const struct mirror_silo *silo)
 {
     if (silo == NULL || silo->scheduling != SCHEDULING_DRAINING) {
         return;
     }
 
     struct drains_answer drain =
-        drains_on_heartbeat(controller_drains(beat->cluster->controller), silo, beat->request->empty);
+        drains_on_heartbeat(controller_drains(call->cluster->controller), silo, call->request->empty);
     encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
-    if (drain_runs(drain.phase) || (drain.phase == DRAIN_PHASE_TIMED_OUT && beat->request->empty)) {
-        cluster_wake(beat->cluster);
+    if (drain_runs(drain.phase) || (drain.phase == DRAIN_PHASE_TIMED_OUT && call->request->empty)) {
+        cluster_wake(call->cluster);
     }
     if (drain_runs(drain.phase)) {
         encode_time_us(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_LEFT, drain.left_us);
     }
 }
 
-static struct encoder encode_answer(const struct heartbeat_call *beat, const struct replica_heartbeat *heartbeat,
+static struct encoder encode_answer(const struct heartbeat_call *call, const struct replica_heartbeat *heartbeat,
                                     bool wants_votes)
 {
-    const uint32_t age_ms = replica_mirror_age_ms(beat->cluster->replica);
-    struct encoder encoder = answer_begin(beat->cluster->api, &heartbeat->position, age_ms);
+    const uint32_t age_ms = replica_mirror_age_ms(call->cluster->replica);
+    struct encoder encoder = answer_begin(call->cluster->api, &heartbeat->position, age_ms);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
 
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_WANTS_VOTES, wants_votes);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_READS_FIRST_TIMES, true);
-    answer_drain(&encoder, beat, heartbeat->silo);
+    answer_drain(&encoder, call, heartbeat->silo);
 
     /* A tracker that cannot reach its store sends no claim, because it may know less than the silo. */
     if (age_ms == 0) {
-        mirror_encode_claim(replica_mirror(beat->cluster->replica), heartbeat->silo, &encoder,
+        mirror_encode_claim(replica_mirror(call->cluster->replica), heartbeat->silo, &encoder,
                             HEARTBEAT_RESPONSE_FIELD_CLAIM);
     }
     return encoder;
 }
 
 /* A heartbeat of a superseded incarnation may show that two processes use one silo id. */
-static void check_for_conflict(const struct heartbeat_call *beat, const struct replica_heartbeat *heartbeat)
+static void check_for_conflict(const struct heartbeat_call *call, const struct replica_heartbeat *heartbeat)
 {
     if (heartbeat->status == QVT_ABORTED) {
-        conflicts_on_refused_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id),
-                                       beat->request->incarnation);
+        conflicts_on_refused_heartbeat(call->cluster, qvt_slice_text(call->request->silo_id),
+                                       call->request->incarnation);
     }
 }
 
 static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
 {
-    struct heartbeat_call *beat = data;
+    struct heartbeat_call *call = data;
     if (heartbeat->status != QVT_OK) {
-        check_for_conflict(beat, heartbeat);
-        answer_fail(beat->unary, heartbeat->error);
+        check_for_conflict(call, heartbeat);
+        answer_fail(call->unary, heartbeat->error);
         return;
     }
 
-    const bool wants_votes = record_heartbeat(beat, heartbeat->silo);
-    const struct encoder encoder = encode_answer(beat, heartbeat, wants_votes);
-    answer_end(&encoder, beat->unary);
+    const bool wants_votes = record_heartbeat(call, heartbeat->silo);
+    const struct encoder encoder = encode_answer(call, heartbeat, wants_votes);
+    answer_end(&encoder, call->unary);
 }
 
 API_HANDLER(handle_heartbeat, Heartbeat)
 {
-    struct heartbeat_call *beat = qvt_rpc_unary_alloc(unary, sizeof(*beat));
-    if (beat == NULL) {
+    struct heartbeat_call *call = qvt_rpc_unary_alloc(unary, sizeof(*call));
+    if (call == NULL) {
         answer_fail_without_memory(unary);
         return;
     }
-    beat->unary = unary;
-    beat->request = request;
+    call->unary = unary;
+    call->request = request;
 
     qvt_error error;
     if (validate_request(self, request, &error) != QVT_OK ||
-        find_cluster(self, request, &beat->cluster, &error) != QVT_OK) {
+        find_cluster(self, request, &call->cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
 
-    replica_heartbeat(beat->cluster->replica, request, on_answer, beat);
+    replica_heartbeat(call->cluster->replica, request, on_answer, call);
 }
 
 /* ---- stream ---- */
@@ -181,8 +181,8 @@ API_HANDLER(handle_heartbeat, Heartbeat)
 /* Each request gets an answer, in order; the first refusal ends the stream. At most one request is with the replica:
  * the call is held meanwhile. */
 struct stream {
-    struct heartbeat_call beat; /* the current heartbeat */
-    heartbeat_request *copy;    /* a copy of its request, kept until it is answered */
+    struct heartbeat_call heartbeat; /* the current heartbeat */
+    heartbeat_request *copy;         /* a copy of its request, kept until it is answered */
     qvt_rpc_server_call *call;
     bool asked; /* the replica owes an answer */
     bool held;
@@ -196,16 +196,16 @@ struct stream {
 static qvt_rpc_unary *end_stream(struct stream *stream)
 {
     list_remove(&stream->in_cluster);
-    return stream->beat.unary;
+    return stream->heartbeat.unary;
 }
 
 static void subscribe_to_claims(struct stream *stream, const struct mirror_silo *silo)
 {
     list_remove(&stream->in_cluster);
     if (silo != NULL && silo->keeps_claim) {
-        (void)snprintf(stream->silo_id, sizeof stream->silo_id, "%s", stream->beat.request->silo_id);
+        (void)snprintf(stream->silo_id, sizeof stream->silo_id, "%s", stream->heartbeat.request->silo_id);
         stream->incarnation = silo->incarnation;
-        list_push_back(&stream->beat.cluster->claim_streams, &stream->in_cluster);
+        list_push_back(&stream->heartbeat.cluster->claim_streams, &stream->in_cluster);
     }
 }
 
@@ -250,14 +250,14 @@ static void on_stream_answer(void *data, const struct replica_heartbeat *heartbe
     struct stream *stream = data;
     stream->asked = false;
     if (heartbeat->status != QVT_OK) {
-        check_for_conflict(&stream->beat, heartbeat);
+        check_for_conflict(&stream->heartbeat, heartbeat);
         free(stream->copy);
         answer_fail(end_stream(stream), heartbeat->error);
         return;
     }
 
-    const bool wants_votes = record_heartbeat(&stream->beat, heartbeat->silo);
-    const struct encoder encoder = encode_answer(&stream->beat, heartbeat, wants_votes);
+    const bool wants_votes = record_heartbeat(&stream->heartbeat, heartbeat->silo);
+    const struct encoder encoder = encode_answer(&stream->heartbeat, heartbeat, wants_votes);
     subscribe_to_claims(stream, heartbeat->silo);
     free(stream->copy);
 
@@ -281,7 +281,7 @@ static void on_begin(void *self, qvt_rpc_server_call *call)
         return;
     }
 
-    *stream = (struct stream){.beat.unary = qvt_rpc_server_call_unary(call), .call = call};
+    *stream = (struct stream){.heartbeat.unary = qvt_rpc_server_call_unary(call), .call = call};
     list_init(&stream->in_cluster);
     qvt_rpc_server_call_set_context(call, stream);
 }
@@ -291,12 +291,12 @@ static void on_message(void *self, qvt_rpc_server_call *call, const heartbeat_re
     struct stream *stream = qvt_rpc_server_call_context(call);
     qvt_error error;
     if (validate_request(self, request, &error) != QVT_OK ||
-        find_cluster(self, request, &stream->beat.cluster, &error) != QVT_OK) {
+        find_cluster(self, request, &stream->heartbeat.cluster, &error) != QVT_OK) {
         answer_fail(end_stream(stream), &error);
         return;
     }
 
-    stream->beat.request = stream->copy = malloc(message_copy_size(&request->base));
+    stream->heartbeat.request = stream->copy = malloc(message_copy_size(&request->base));
     if (stream->copy == NULL) {
         answer_fail_without_memory(end_stream(stream));
         return;
@@ -307,7 +307,7 @@ static void on_message(void *self, qvt_rpc_server_call *call, const heartbeat_re
     stream->asked = true;
     stream->held = true;
     qvt_rpc_server_call_hold(call);
-    replica_heartbeat(stream->beat.cluster->replica, request, on_stream_answer, stream);
+    replica_heartbeat(stream->heartbeat.cluster->replica, request, on_stream_answer, stream);
 }
 
 /* If the replica owes an answer, the call ends after it. */

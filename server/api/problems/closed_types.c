@@ -70,14 +70,14 @@ static void collect_silos_of_caller(void *data, const struct demand_caller *call
     const struct type_offers *offers = &search->offers;
     (void)reason;
 
-    struct parsed_query asked;
-    if (!caller_stays(search->problems->mirror, caller) || !is_first_visit(search, caller->asked) ||
-        !query_read(&asked, &caller->asked->query, offers)) {
+    struct parsed_query parsed_query;
+    if (!caller_stays(search->problems->mirror, caller) || !is_first_visit(search, caller->asked_query) ||
+        !query_read(&parsed_query, &caller->asked_query->query, offers)) {
         return;
     }
 
     for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (type_offer_serves(offers, offer, &asked.query) && is_first_visit(search, offer->set)) {
+        if (type_offer_serves(offers, offer, &parsed_query.query) && is_first_visit(search, offer->set)) {
             version_set_visit_silos(offer->set, collect_missed_silo, search);
         }
     }
@@ -90,7 +90,7 @@ static void collect_silos_of_caller(void *data, const struct demand_caller *call
 static void report_missed_silos(const struct missed_search *search, struct problem *problem)
 {
     struct problems *problems = search->problems;
-    const qvt_slice version = query_version(&search->caller->asked->query);
+    const qvt_slice version = query_version(&search->caller->asked_query->query);
     const qvt_slice silo_id = search->missed.ids[0];
     problem->silos = search->missed;
 

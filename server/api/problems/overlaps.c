@@ -23,10 +23,10 @@ struct later_callers {
 };
 
 static bool service_serves(const struct type_offers *offers, const struct mirror_service *service,
-                           const struct parsed_query *asked)
+                           const struct parsed_query *parsed_query)
 {
     for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (type_offer_has_service(offer, service) && type_offer_serves(offers, offer, &asked->query)) {
+        if (type_offer_has_service(offer, service) && type_offer_serves(offers, offer, &parsed_query->query)) {
             return true;
         }
     }
@@ -34,11 +34,11 @@ static bool service_serves(const struct type_offers *offers, const struct mirror
 }
 
 /* The service's own silos do not count, because they would stop with it. */
-static bool has_outside_caller(const struct problems *problems, const struct asked_query *asked,
+static bool has_outside_caller(const struct problems *problems, const struct asked_query *asked_query,
                                const struct mirror_service *service)
 {
     const struct mirror *mirror = problems->mirror;
-    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         const struct placement_build *build = mirror_running_build(mirror, query_caller_build(mirror, caller));
         const bool is_own = build != NULL && build_service(build) == service;
         if (!is_own && query_caller_counts(mirror, caller, problems->wall_us)) {
@@ -57,13 +57,13 @@ static struct later_callers judge_callers(struct problems *problems, const struc
 
     struct later_callers callers = {.are_shared = false};
     for (size_t i = 0; i < queries->count; i++) {
-        struct parsed_query asked;
-        if (!query_read(&asked, &queries->list[i]->query, &offers) || !service_serves(&offers, later, &asked) ||
-            !has_outside_caller(problems, queries->list[i], later)) {
+        struct parsed_query parsed_query;
+        if (!query_read(&parsed_query, &queries->list[i]->query, &offers) ||
+            !service_serves(&offers, later, &parsed_query) || !has_outside_caller(problems, queries->list[i], later)) {
             continue;
         }
 
-        if (service_serves(&offers, overlap->original.service, &asked)) {
+        if (service_serves(&offers, overlap->original.service, &parsed_query)) {
             callers.are_shared = true;
         } else {
             callers.need_it = true;

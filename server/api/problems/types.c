@@ -87,20 +87,21 @@ struct deviating_silos {
 
 static void collect_deviating_silo(void *data, const struct mirror_silo *silo)
 {
-    struct deviating_silos *odd = data;
-    problems_mark(odd->problems, &odd->problems->remedies.unwanted, silo);
-    odd->has_overlap |= remedies_has_overlap(odd->problems, silo);
+    struct deviating_silos *deviating_silos = data;
+    problems_mark(deviating_silos->problems, &deviating_silos->problems->remedies.unwanted, silo);
+    deviating_silos->has_overlap |= remedies_has_overlap(deviating_silos->problems, silo);
 
-    problem_silos_add(&odd->all, silo);
+    problem_silos_add(&deviating_silos->all, silo);
     if (silo->scheduling != SCHEDULING_DRAINING) {
-        problem_silos_add(silo->scheduling == SCHEDULING_CORDONED ? &odd->cordoned : &odd->offered, silo);
+        problem_silos_add(
+            silo->scheduling == SCHEDULING_CORDONED ? &deviating_silos->cordoned : &deviating_silos->offered, silo);
     }
 }
 
-static struct advice advise_removal(const struct deviating_silos *odd, const struct problem_silos *silos,
+static struct advice advise_removal(const struct deviating_silos *deviating_silos, const struct problem_silos *silos,
                                     const char *words)
 {
-    const bool is_safe = !odd->has_overlap && remedies_may_remove(odd->problems, silos);
+    const bool is_safe = !deviating_silos->has_overlap && remedies_may_remove(deviating_silos->problems, silos);
     return problem_silos_advice(silos, is_safe ? words : NULL);
 }
 
@@ -109,20 +110,20 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
 {
     struct problem problem =
         begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
-    struct deviating_silos odd = {.problems = data};
+    struct deviating_silos deviating_silos = {.problems = data};
     const char *advice = "replace that build before you offer the silo again";
-    contract_conflict_visit_odd(conflict, collect_deviating_silo, &odd);
-    problem.silos = odd.all;
+    contract_conflict_visit_deviating_silos(conflict, collect_deviating_silo, &deviating_silos);
+    problem.silos = deviating_silos.all;
 
-    if (odd.offered.count > 0) {
+    if (deviating_silos.offered.count > 0) {
         problem.severity = SEVERITY_CRITICAL;
         if (!conflict->is_tie) {
-            problem.command = advise_removal(&odd, &odd.offered, "silo cordon");
+            problem.command = advise_removal(&deviating_silos, &deviating_silos.offered, "silo cordon");
         }
         advice = "when no caller needs them, cordon the silos of the wrong build, and then drain them";
-    } else if (odd.cordoned.count > 0) {
+    } else if (deviating_silos.cordoned.count > 0) {
         problem.severity = SEVERITY_WARNING;
-        problem.command = advise_removal(&odd, &odd.cordoned, "silo drain");
+        problem.command = advise_removal(&deviating_silos, &deviating_silos.cordoned, "silo drain");
         advice = "a cordon keeps only new actors away, so drain the silos of that build";
     }
 
@@ -130,8 +131,8 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
                  "two builds of \"%s\" have the version %s, because its contract is %016" PRIx64 " on %" PRIu32
                  " %s, but another on silo \"%s\": %s",
                  UTF8_SHORT(conflict->actor_type), UTF8_SHORT(conflict->version), conflict->usual_fingerprint,
-                 conflict->usual_silos, conflict->usual_silos == 1 ? "silo" : "silos", UTF8_SHORT(odd.all.ids[0]),
-                 advice);
+                 conflict->usual_silos, conflict->usual_silos == 1 ? "silo" : "silos",
+                 UTF8_SHORT(deviating_silos.all.ids[0]), advice);
 }
 
 void problems_of_contracts(struct problems *problems)
@@ -167,7 +168,7 @@ static void describe_living_versions(struct problems *problems, struct demand *d
 static void report_unserved_callers(struct problems *problems, struct demand *demand,
                                     const struct caller_troubles *troubles)
 {
-    const struct demand_query *query = &troubles->last->asked->query;
+    const struct demand_query *query = &troubles->last->asked_query->query;
     const qvt_slice version = query_version(query);
     const struct problem problem = {.kind = PROBLEM_KIND_CALLERS_UNSERVED,
                                     .severity = SEVERITY_CRITICAL,
@@ -278,7 +279,7 @@ static void find_failed_saves(struct problems *problems, qvt_slice actor_type, c
     }
 }
 
-/* The scene has only links between living silos. */
+/* The plan's input has only links between living silos. */
 static void find_blocked_links(struct problems *problems, qvt_slice actor_type, const struct home_links *links)
 {
     for (const struct home_link *link = links->list; link < links->list + links->count; link++) {
@@ -309,7 +310,7 @@ static void search_homes(struct problems *problems)
         if (status == QVT_OK) {
             find_stuck_moves(problems, actor_type, homes);
             find_failed_saves(problems, actor_type, homes);
-            find_blocked_links(problems, actor_type, &homes->scene.links);
+            find_blocked_links(problems, actor_type, &homes->plan_input.links);
             mirror_homes_free(homes);
         } else if (status == QVT_NO_MEMORY) {
             encode_record_status(problems->encoder, status);

@@ -163,10 +163,10 @@ bool demand_record(struct demand *demand, const struct mirror *mirror, const str
 
     demand_begin_window(demand, window);
     const struct demand_asker who = identify(mirror, report->who, wall_us);
-    struct asked_query *asked = demand_keep_query_or_rest(demand, mirror, query, report->who.name);
+    struct asked_query *asked_query = demand_keep_query_or_rest(demand, mirror, query, report->who.name);
     struct demand_caller *caller = NULL;
-    if (asked != NULL) {
-        caller = demand_keep_caller(demand, asked, who);
+    if (asked_query != NULL) {
+        caller = demand_keep_caller(demand, asked_query, who);
     }
     if (caller == NULL) {
         demand->lost_us = wall_us;
@@ -224,9 +224,9 @@ int64_t demand_heard_us(const struct demand_caller *caller)
     return later_of(caller->last_us, caller->idle_window * DEMAND_WINDOW_US);
 }
 
-bool demand_was_asked(const struct asked_query *asked, int64_t wall_us)
+bool demand_was_asked(const struct asked_query *asked_query, int64_t wall_us)
 {
-    const struct demand_caller *caller = asked->callers;
+    const struct demand_caller *caller = asked_query->callers;
     while (caller != NULL && demand_finds(caller, wall_us) == 0) {
         caller = caller->next;
     }

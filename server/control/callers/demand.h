@@ -66,8 +66,8 @@ struct demand_report {
     bool is_periodic; /* the caller answers its finds from a cache, and reports them only now and then */
 };
 
-/* Someone who asked a query. Read next, who, last_us, asked, lacks_actor and is_periodic; the rest is private. The
- * needs read the first members of all callers, so these share a cache line. */
+/* Someone who asked a query. Read next, who, last_us, asked_query, lacks_actor and is_periodic; the rest is private.
+ * The needs read the first members of all callers, so these share a cache line. */
 struct demand_caller {
     struct demand_caller *next;
     int64_t window;          /* the newest one in which this tracker counted */
@@ -76,7 +76,7 @@ struct demand_caller {
     int64_t restored_window; /* the newest one in which the previous process may have heard from it */
     struct demand_asker who;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
-    struct asked_query *asked;
+    struct asked_query *asked_query;
     bool lacks_actor;  /* as in its last report with finds */
     bool is_periodic;  /* as in its last report to this tracker */
     bool is_in_others; /* the newest values of the others name it */
@@ -155,7 +155,7 @@ const struct demand_type *demand_about(const struct demand *demand, qvt_slice ac
 const struct demand_type *demand_next(const struct demand *demand, size_t *cursor);
 
 /* Whether somebody asked the query in the last 10 minutes. */
-bool demand_was_asked(const struct asked_query *asked, int64_t wall_us);
+bool demand_was_asked(const struct asked_query *asked_query, int64_t wall_us);
 
 /* Whether some finds of the last 10 minutes are only counted in the type's rest. Nobody knows then which versions they
  * need. */

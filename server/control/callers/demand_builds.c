@@ -141,10 +141,10 @@ static void forget_finds_until(struct demand_builds *builds, struct last_finds *
 }
 
 /* Finds the build's caller of the query, or adds it. NULL: no room, or out of memory. */
-static struct demand_caller *keep_find(struct demand *demand, struct last_finds *finds, struct asked_query *asked)
+static struct demand_caller *keep_find(struct demand *demand, struct last_finds *finds, struct asked_query *asked_query)
 {
     for (size_t i = 0; i < finds->count; i++) {
-        if (finds->list[i]->asked == asked) {
+        if (finds->list[i]->asked_query == asked_query) {
             return finds->list[i];
         }
     }
@@ -156,7 +156,7 @@ static struct demand_caller *keep_find(struct demand *demand, struct last_finds 
 
     const struct demand_asker who = {
         .build = build->key, .is_verified = true, .is_remembered = true, .name = qvt_slice_text(build->name)};
-    struct demand_caller *caller = demand_keep_caller(demand, asked, who);
+    struct demand_caller *caller = demand_keep_caller(demand, asked_query, who);
     if (caller == NULL) {
         return NULL;
     }
@@ -169,13 +169,13 @@ static struct demand_caller *keep_find(struct demand *demand, struct last_finds 
     return caller;
 }
 
-struct demand_caller *demand_builds_keep(struct demand *demand, const struct mirror *mirror, struct asked_query *asked,
-                                         const struct build_find *find)
+struct demand_caller *demand_builds_keep(struct demand *demand, const struct mirror *mirror,
+                                         struct asked_query *asked_query, const struct build_find *find)
 {
-    if (asked->query.is_rest) {
+    if (asked_query->query.is_rest) {
         return NULL;
     }
-    struct last_finds *finds = keep_last_finds(&demand->builds, mirror, find->build, asked->query.actor_type);
+    struct last_finds *finds = keep_last_finds(&demand->builds, mirror, find->build, asked_query->query.actor_type);
     if (finds == NULL) {
         return NULL;
     }
@@ -188,7 +188,7 @@ struct demand_caller *demand_builds_keep(struct demand *demand, const struct mir
         return NULL;
     }
 
-    struct demand_caller *caller = keep_find(demand, finds, asked);
+    struct demand_caller *caller = keep_find(demand, finds, asked_query);
     if (caller != NULL) {
         caller->remembered.heard_window = later_of(caller->remembered.heard_window, find->heard_window);
     }
@@ -215,7 +215,7 @@ void demand_builds_learn(struct demand *demand, const struct mirror *mirror, con
     const int64_t repeated = earlier_of(caller->idle_window, now);
     const struct build_find find = {
         .build = who->build, .heard_window = later_of(found, repeated), .found_window = found};
-    struct demand_caller *kept = demand_builds_keep(demand, mirror, caller->asked, &find);
+    struct demand_caller *kept = demand_builds_keep(demand, mirror, caller->asked_query, &find);
     if (kept == NULL) {
         return;
     }
@@ -291,10 +291,10 @@ static void review_service(struct demand_builds *builds, const service_message *
 
 /* A program may ask before its silo has registered, or before its service has a record. Each find is learned only once,
  * because the silo's id may get another build later. */
-static void learn_early_finds(struct demand *demand, const struct mirror *mirror, const struct asked_query *asked,
+static void learn_early_finds(struct demand *demand, const struct mirror *mirror, const struct asked_query *asked_query,
                               int64_t wall_us)
 {
-    for (struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (caller->learned_window >= demand_newest_window(caller) || caller->who.is_look) {
             continue;
         }

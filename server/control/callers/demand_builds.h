@@ -46,8 +46,8 @@ void demand_builds_clear(struct demand_builds *builds);
 
 /* Remembers the find, and returns its caller. NULL: the build has made other finds since, no service lists the build,
  * or there is no room. */
-struct demand_caller *demand_builds_keep(struct demand *demand, const struct mirror *mirror, struct asked_query *asked,
-                                         const struct build_find *find);
+struct demand_caller *demand_builds_keep(struct demand *demand, const struct mirror *mirror,
+                                         struct asked_query *asked_query, const struct build_find *find);
 
 /* The reverse of demand_builds_keep. The caller's find must not be forgotten. */
 struct build_find demand_builds_find_of(const struct demand_caller *remembered);

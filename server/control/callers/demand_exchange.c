@@ -61,12 +61,12 @@ void demand_encode_query(const struct demand_query *query, struct encoder *encod
 }
 
 /* Writes a query with its callers, unless only other trackers were asked it. */
-static void encode_asked_query(const struct asked_query *asked, int64_t wall_us, struct encoder *encoder)
+static void encode_asked_query(const struct asked_query *asked_query, int64_t wall_us, struct encoder *encoder)
 {
     bool has_callers = false;
     size_t offset = encode_begin(encoder);
-    demand_encode_query(&asked->query, encoder);
-    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    demand_encode_query(&asked_query->query, encoder);
+    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_own_finds(caller, wall_us);
         if (finds > 0) {
             encode_caller(caller, finds, encoder);
@@ -139,7 +139,7 @@ struct demand_decoder {
     const struct mirror *mirror;
     int64_t wall_us;
     struct demand_query query;
-    struct asked_query *asked; /* where the callers of the query are counted; NULL: not looked up yet */
+    struct asked_query *asked_query; /* where the callers of the query are counted; NULL: not looked up yet */
 };
 
 /* One QuestionCaller. */
@@ -205,12 +205,13 @@ static void decode_caller(struct demand_decoder *decoder, qvt_slice message, boo
         return;
     }
 
-    if (decoder->asked == NULL) {
-        decoder->asked = demand_keep_query_or_rest(demand, decoder->mirror, &decoder->query, decoded.report.who.name);
+    if (decoder->asked_query == NULL) {
+        decoder->asked_query =
+            demand_keep_query_or_rest(demand, decoder->mirror, &decoder->query, decoded.report.who.name);
     }
     struct demand_caller *caller = NULL;
-    if (decoder->asked != NULL) {
-        caller = demand_keep_caller(demand, decoder->asked, decoded.report.who);
+    if (decoder->asked_query != NULL) {
+        caller = demand_keep_caller(demand, decoder->asked_query, decoded.report.who);
     }
 
     if (caller == NULL) {
@@ -251,7 +252,7 @@ static void decode_query(struct demand_decoder *decoder, qvt_slice message)
 {
     struct wire_field field;
     decoder->query = (struct demand_query){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
-    decoder->asked = NULL;
+    decoder->asked_query = NULL;
     while (wire_next(&message, &field)) {
         if (field.number == QUESTION_FIELD_CALLERS || field.number == QUESTION_FIELD_IDLE_CALLERS) {
             decode_caller(decoder, field.bytes, field.number == QUESTION_FIELD_IDLE_CALLERS);

@@ -143,13 +143,13 @@ static void put_build(struct part_writer *writer, const struct demand_caller *ca
     put_row(writer, &writer->build_rows, row, BUILD_COLUMNS);
 }
 
-static void collect_rows(struct part_writer *writer, const struct asked_query *asked)
+static void collect_rows(struct part_writer *writer, const struct asked_query *asked_query)
 {
     const int64_t ahead = writer->kind == DEMAND_PART_FINAL ? 0 : AHEAD_WINDOWS;
     buf_clear(&writer->caller_rows);
     buf_clear(&writer->build_rows);
 
-    for (struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (!belongs_in_parts(writer->demand, caller) || (writer->kind == DEMAND_PART_NEWS && !is_due_soon(caller))) {
             continue;
         }
@@ -163,16 +163,16 @@ static void collect_rows(struct part_writer *writer, const struct asked_query *a
     }
 }
 
-static void put_query(struct part_writer *writer, const struct asked_query *asked)
+static void put_query(struct part_writer *writer, const struct asked_query *asked_query)
 {
     struct encoder *encoder = &writer->encoder;
-    collect_rows(writer, asked);
+    collect_rows(writer, asked_query);
     if (writer->caller_rows.len == 0 && writer->build_rows.len == 0) {
         return;
     }
 
     const size_t offset = encode_begin(encoder);
-    demand_encode_query(&asked->query, encoder);
+    demand_encode_query(&asked_query->query, encoder);
     encode_end(encoder, SAVED_QUESTION_FIELD_QUESTION, offset);
     encode_bytes(encoder, SAVED_QUESTION_FIELD_BUILDS, buf_slice(&writer->build_rows));
     encode_bytes(encoder, SAVED_QUESTION_FIELD_CALLERS, buf_slice(&writer->caller_rows));
@@ -270,10 +270,10 @@ static void restore_caller(const struct part_reader *reader, const int64_t *row)
         return;
     }
 
-    struct asked_query *asked = demand_keep_query_or_rest(demand, reader->mirror, &reader->query, who->name);
+    struct asked_query *asked_query = demand_keep_query_or_rest(demand, reader->mirror, &reader->query, who->name);
     struct demand_caller *caller = NULL;
-    if (asked != NULL) {
-        caller = demand_keep_caller(demand, asked, *who);
+    if (asked_query != NULL) {
+        caller = demand_keep_caller(demand, asked_query, *who);
     }
     if (caller == NULL) {
         demand->lost_us = reader->wall_us;
@@ -289,15 +289,15 @@ static void restore_build(const struct part_reader *reader, const int64_t *row)
 {
     struct demand *demand = reader->demand;
     const struct demand_asker *who = &reader->askers[row[BUILD_ASKER]];
-    struct asked_query *asked = demand_keep_query_or_rest(demand, reader->mirror, &reader->query, who->name);
-    if (asked == NULL) {
+    struct asked_query *asked_query = demand_keep_query_or_rest(demand, reader->mirror, &reader->query, who->name);
+    if (asked_query == NULL) {
         return;
     }
 
     const int64_t made = demand_window(reader->made_us);
     const struct build_find find = {
         .build = who->build, .heard_window = made - row[BUILD_HEARD_AGE], .found_window = made - row[BUILD_FOUND_AGE]};
-    struct demand_caller *caller = demand_builds_keep(demand, reader->mirror, asked, &find);
+    struct demand_caller *caller = demand_builds_keep(demand, reader->mirror, asked_query, &find);
     if (caller != NULL) {
         caller->saved_window = find.heard_window + AHEAD_WINDOWS;
     }

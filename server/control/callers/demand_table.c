@@ -104,7 +104,7 @@ uint64_t demand_asker_hash(const struct demand_asker *who, uint64_t seed)
 }
 
 struct caller_key {
-    const struct asked_query *asked;
+    const struct asked_query *asked_query;
     const struct demand_asker *who;
 };
 
@@ -112,18 +112,19 @@ static bool matches_caller(const void *item, const void *key)
 {
     const struct demand_caller *caller = item;
     const struct caller_key *wanted = key;
-    return caller->asked == wanted->asked && demand_asker_equal(&caller->who, wanted->who);
+    return caller->asked_query == wanted->asked_query && demand_asker_equal(&caller->who, wanted->who);
 }
 
-static uint64_t hash_caller(const struct asked_query *asked, const struct demand_asker *who)
+static uint64_t hash_caller(const struct asked_query *asked_query, const struct demand_asker *who)
 {
-    return demand_asker_hash(who, (uintptr_t)asked);
+    return demand_asker_hash(who, (uintptr_t)asked_query);
 }
 
-static struct demand_caller *find_caller(const struct demand *demand, const struct asked_query *asked,
+static struct demand_caller *find_caller(const struct demand *demand, const struct asked_query *asked_query,
                                          const struct demand_asker *who)
 {
-    return table_find(&demand->callers, hash_caller(asked, who), matches_caller, &(struct caller_key){asked, who});
+    return table_find(&demand->callers, hash_caller(asked_query, who), matches_caller,
+                      &(struct caller_key){asked_query, who});
 }
 
 uint64_t demand_own_finds(const struct demand_caller *caller, int64_t wall_us)
@@ -180,23 +181,23 @@ static struct asked_query *insert_query(struct demand_type *type, size_t index, 
     }
     type->list = list;
 
-    struct asked_query *asked = malloc(sizeof *asked + query->version.len + query->range.len);
-    if (asked == NULL) {
+    struct asked_query *asked_query = malloc(sizeof *asked_query + query->version.len + query->range.len);
+    if (asked_query == NULL) {
         return NULL;
     }
-    uint8_t *text = (uint8_t *)(asked + 1);
-    *asked = (struct asked_query){.query = *query, .reservation = reservation};
-    asked->query.actor_type = type->name;
-    asked->query.version = keep_text(&text, query->version);
-    asked->query.range = keep_text(&text, query->range);
+    uint8_t *text = (uint8_t *)(asked_query + 1);
+    *asked_query = (struct asked_query){.query = *query, .reservation = reservation};
+    asked_query->query.actor_type = type->name;
+    asked_query->query.version = keep_text(&text, query->version);
+    asked_query->query.range = keep_text(&text, query->range);
 
     memmove(&list[index + 1], &list[index], (type->count - index) * sizeof(*list));
-    list[index] = asked;
+    list[index] = asked_query;
     type->count++;
     if (reservation.place == QUOTA_OF_TYPE) {
         type->in_own_quota++;
     }
-    return asked;
+    return asked_query;
 }
 
 /* Finds the query, or adds it. NULL: it exceeds the quota, or out of memory. */
@@ -206,9 +207,9 @@ static struct asked_query *keep_query(struct demand *demand, const struct mirror
     const struct demand_type *known = demand_about(demand, query->actor_type);
     struct quota_reservation reservation;
     size_t index;
-    struct asked_query *asked = search_query(known, query, &index);
-    if (asked != NULL) {
-        return asked;
+    struct asked_query *asked_query = search_query(known, query, &index);
+    if (asked_query != NULL) {
+        return asked_query;
     }
 
     if (!quota_reserve_query(&demand->quota, mirror, query, caller, known->in_own_quota, &reservation)) {
@@ -217,20 +218,20 @@ static struct asked_query *keep_query(struct demand *demand, const struct mirror
 
     struct demand_type *type = keep_type(demand, query->actor_type);
     if (type != NULL) {
-        asked = insert_query(type, index, query, reservation);
+        asked_query = insert_query(type, index, query, reservation);
     }
-    if (asked == NULL) {
+    if (asked_query == NULL) {
         quota_release_query(&demand->quota, &reservation);
     }
-    return asked;
+    return asked_query;
 }
 
 struct asked_query *demand_keep_query_or_rest(struct demand *demand, const struct mirror *mirror,
                                               const struct demand_query *query, qvt_slice caller)
 {
-    struct asked_query *asked = keep_query(demand, mirror, query, caller);
-    if (asked != NULL) {
-        return asked;
+    struct asked_query *asked_query = keep_query(demand, mirror, query, caller);
+    if (asked_query != NULL) {
+        return asked_query;
     }
 
     struct demand_query rest = {.is_rest = true};
@@ -246,7 +247,7 @@ static size_t name_bytes(const struct demand_asker *who)
 }
 
 /* NULL: out of memory. */
-static struct demand_caller *add_caller(struct demand *demand, struct asked_query *asked,
+static struct demand_caller *add_caller(struct demand *demand, struct asked_query *asked_query,
                                         const struct demand_asker *who)
 {
     if (table_reserve(&demand->callers, 1) != QVT_OK) {
@@ -261,12 +262,12 @@ static struct demand_caller *add_caller(struct demand *demand, struct asked_quer
     caller->who = *who;
     caller->who.name = keep_text(&text, who->name);
     caller->who.silo_id = keep_text(&text, who->silo_id);
-    caller->asked = asked;
-    caller->hash = hash_caller(asked, who);
+    caller->asked_query = asked_query;
+    caller->hash = hash_caller(asked_query, who);
 
-    caller->next = asked->callers;
-    asked->callers = caller;
-    asked->caller_count++;
+    caller->next = asked_query->callers;
+    asked_query->callers = caller;
+    asked_query->caller_count++;
     if (!who->is_remembered) {
         quota_reserve_name(&demand->quota, name_bytes(who));
     }
@@ -274,28 +275,29 @@ static struct demand_caller *add_caller(struct demand *demand, struct asked_quer
     return caller;
 }
 
-struct demand_caller *demand_keep_caller(struct demand *demand, struct asked_query *asked, struct demand_asker who)
+struct demand_caller *demand_keep_caller(struct demand *demand, struct asked_query *asked_query,
+                                         struct demand_asker who)
 {
-    struct demand_caller *caller = find_caller(demand, asked, &who);
+    struct demand_caller *caller = find_caller(demand, asked_query, &who);
     if (caller == NULL && !who.is_remembered &&
-        !quota_fits_name(&demand->quota, &asked->reservation, asked->caller_count)) {
+        !quota_fits_name(&demand->quota, &asked_query->reservation, asked_query->caller_count)) {
         who.name = who.silo_id = qvt_slice_make(NULL, 0);
-        caller = find_caller(demand, asked, &who);
+        caller = find_caller(demand, asked_query, &who);
     }
     if (caller == NULL && who.name.len == 0 && !quota_fits_build(&demand->quota)) {
         who = (struct demand_asker){.is_look = who.is_look, .is_reader = who.is_reader};
-        caller = find_caller(demand, asked, &who);
+        caller = find_caller(demand, asked_query, &who);
     }
 
     if (caller != NULL) {
         return caller;
     }
-    return add_caller(demand, asked, &who);
+    return add_caller(demand, asked_query, &who);
 }
 
 static void forget_caller(struct demand *demand, struct demand_caller *caller)
 {
-    caller->asked->caller_count--;
+    caller->asked_query->caller_count--;
     demand->generation++;
     if (!caller->who.is_remembered) {
         quota_release_name(&demand->quota, name_bytes(&caller->who));
@@ -327,17 +329,17 @@ static void keep_recent_queries(struct demand *demand, struct demand_type *type,
 {
     size_t kept = 0;
     for (size_t i = 0; i < type->count; i++) {
-        struct asked_query *asked = type->list[i];
-        asked->callers = keep_recent(demand, asked->callers, last);
-        if (asked->callers != NULL) {
-            type->list[kept++] = asked;
+        struct asked_query *asked_query = type->list[i];
+        asked_query->callers = keep_recent(demand, asked_query->callers, last);
+        if (asked_query->callers != NULL) {
+            type->list[kept++] = asked_query;
         } else {
-            if (asked->reservation.place == QUOTA_OF_TYPE) {
+            if (asked_query->reservation.place == QUOTA_OF_TYPE) {
                 type->in_own_quota--;
             }
             demand->generation++;
-            quota_release_query(&demand->quota, &asked->reservation);
-            free(asked);
+            quota_release_query(&demand->quota, &asked_query->reservation);
+            free(asked_query);
         }
     }
 

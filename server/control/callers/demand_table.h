@@ -46,7 +46,8 @@ struct asked_query *demand_keep_query_or_rest(struct demand *demand, const struc
 
 /* Finds the caller, or adds it. If its name exceeds the quota, it keeps only its build. Without that, the old silos
  * of a large cluster would look like outside callers, and keep their own build alive. NULL: out of memory. */
-struct demand_caller *demand_keep_caller(struct demand *demand, struct asked_query *asked, struct demand_asker who);
+struct demand_caller *demand_keep_caller(struct demand *demand, struct asked_query *asked_query,
+                                         struct demand_asker who);
 
 /* Forgets the callers, queries and types that had no find after this window. The finds that builds remember stay. */
 void demand_forget_until(struct demand *demand, int64_t last);

@@ -120,15 +120,15 @@ static const struct demand_query *find_query(const struct build_pair *pair, cons
 {
     const int64_t since_us = key == pair->key ? pair->since_us : 0;
     for (size_t i = 0; i < type->count; i++) {
-        const struct asked_query *asked = type->list[i];
-        const bool may_be_served = asked->query.is_rest || query_is_served(&asked->query, offers);
+        const struct asked_query *asked_query = type->list[i];
+        const bool may_be_served = asked_query->query.is_rest || query_is_served(&asked_query->query, offers);
         if (may_be_served != is_served) {
             continue;
         }
 
-        for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
             if (caller->last_us >= since_us && asking_build(pair, caller) == key) {
-                return &asked->query;
+                return &asked_query->query;
             }
         }
     }

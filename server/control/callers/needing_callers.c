@@ -10,7 +10,7 @@ enum { QUERIES_NAMED = 2, CALLERS_NAMED = 3 };
 
 static int compare_queries(const struct demand_caller *a, const struct demand_caller *b)
 {
-    const struct demand_query *left = &a->asked->query, *right = &b->asked->query;
+    const struct demand_query *left = &a->asked_query->query, *right = &b->asked_query->query;
     if (left == right) {
         return 0;
     }
@@ -57,7 +57,7 @@ void needing_callers_add(struct needing_callers *callers, const struct demand_ca
 /* Appends the callers from `first` to before `end`, which have the same query. */
 static void describe_query(char out[NEED_WHY_MAX], const struct needing_callers *callers, size_t first, size_t end)
 {
-    const struct demand_query *query = &callers->list[first]->asked->query;
+    const struct demand_query *query = &callers->list[first]->asked_query->query;
     const bool has_others = end - first > CALLERS_NAMED;
     for (size_t i = first; i < end && i < first + CALLERS_NAMED; i++) {
         const qvt_slice name = callers->list[i]->who.name;

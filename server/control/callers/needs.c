@@ -191,14 +191,14 @@ static struct query_group *find_or_add_group(struct needs *needs, const struct q
 static bool list_serving_builds(const struct needs *needs, const struct demand_query *query, struct query_group *draft)
 {
     const struct type_offers *offers = &needs->offers;
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     draft->build_count = 0;
-    if (!query_read(&asked, query, offers)) {
+    if (!query_read(&parsed_query, query, offers)) {
         return false;
     }
 
     for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!type_offer_serves(offers, offer, &asked.query)) {
+        if (!type_offer_serves(offers, offer, &parsed_query.query)) {
             continue;
         }
         if (may_stop(needs, offer)) {
@@ -210,10 +210,10 @@ static bool list_serving_builds(const struct needs *needs, const struct demand_q
     return draft->build_count > 0;
 }
 
-static qvt_status add_query(struct needs *needs, const struct asked_query *asked, struct query_group *draft)
+static qvt_status add_query(struct needs *needs, const struct asked_query *asked_query, struct query_group *draft)
 {
     *draft = (struct query_group){.cause = NEED_CALLERS};
-    if (!list_serving_builds(needs, &asked->query, draft)) {
+    if (!list_serving_builds(needs, &asked_query->query, draft)) {
         return QVT_OK;
     }
 
@@ -222,7 +222,7 @@ static qvt_status add_query(struct needs *needs, const struct asked_query *asked
     if (group == NULL || member == NULL) {
         return QVT_NO_MEMORY;
     }
-    *member = (struct group_member){group->members, asked};
+    *member = (struct group_member){group->members, asked_query};
     group->members = member;
     return QVT_OK;
 }
@@ -319,7 +319,7 @@ static qvt_status add_caller(struct needs *needs, struct query_group *group, con
 static qvt_status read_callers(struct needs *needs, struct query_group *group)
 {
     for (const struct group_member *member = group->members; member != NULL; member = member->next) {
-        const struct demand_caller *caller = member->asked->callers;
+        const struct demand_caller *caller = member->asked_query->callers;
         for (; caller != NULL && !group->has_outside_caller; caller = caller->next) {
             QVT_TRY(add_caller(needs, group, caller));
         }
@@ -510,7 +510,8 @@ static void list_callers(const struct needs *needs, struct running_build *build)
 
         const bool depends = depends_on(group, build);
         for (const struct group_member *member = group->members; member != NULL; member = member->next) {
-            for (const struct demand_caller *caller = member->asked->callers; caller != NULL; caller = caller->next) {
+            for (const struct demand_caller *caller = member->asked_query->callers; caller != NULL;
+                 caller = caller->next) {
                 weigh_caller(needs, build, caller, depends);
             }
         }

@@ -28,7 +28,7 @@ struct running_build {
 
 struct group_member {
     const struct group_member *next;
-    const struct asked_query *asked;
+    const struct asked_query *asked_query;
 };
 
 struct group_caller {

@@ -166,13 +166,13 @@ bool query_read(struct parsed_query *out, const struct demand_query *query, cons
 
 bool query_is_served(const struct demand_query *query, const struct type_offers *offers)
 {
-    struct parsed_query asked;
-    if (!query_read(&asked, query, offers)) {
+    struct parsed_query parsed_query;
+    if (!query_read(&parsed_query, query, offers)) {
         return false;
     }
 
     for (uint32_t i = 0; i < offers->count; i++) {
-        if (type_offer_serves(offers, &offers->list[i], &asked.query)) {
+        if (type_offer_serves(offers, &offers->list[i], &parsed_query.query)) {
             return true;
         }
     }

@@ -122,7 +122,7 @@ static struct stop_tally count_roles(struct judged_type *type, unsigned roles)
 
 static bool loses_last(struct stop_tally tally)
 {
-    return type_served_loses_last(tally.before, tally.left);
+    return serving_silos_lose_last(tally.before, tally.left);
 }
 
 /* ---- the rules ---- */

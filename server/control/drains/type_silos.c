@@ -303,53 +303,53 @@ struct query_conditions {
 /* Counts the silos of these groups that serve the query. Without an actor, every silo counts that can serve it, even
  * if a find would prefer others. */
 static struct serving_silos ask_groups(const struct type_silos *silos, const struct demand_query *query,
-                                       const struct query_conditions *under, uint32_t first, uint32_t count)
+                                       const struct query_conditions *conditions, uint32_t first, uint32_t count)
 {
     const struct placement_candidate *candidates = &silos->candidates[first];
     const struct type_group *groups = &silos->groups[first];
     struct placement_request request = demand_request(query);
-    request.limit = under->actor_version == NULL ? 1 : 0;
-    struct serving_silos served = {.all = 0};
-    struct parsed_query asked;
+    request.limit = conditions->actor_version == NULL ? 1 : 0;
+    struct serving_silos serving_silos = {.all = 0};
+    struct parsed_query parsed_query;
     uint32_t chosen = 0;
-    if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
+    if (placement_request_read(&parsed_query, &request, conditions->rules, conditions->state, NULL) != QVT_OK) {
         for (uint32_t i = 0; i < count; i++) {
             silos->drops[i] = DROP_REASON_VERSION;
         }
-        served.empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : EMPTY_REASON_NO_COMPATIBLE_VERSION;
-        return served;
+        serving_silos.empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : EMPTY_REASON_NO_COMPATIBLE_VERSION;
+        return serving_silos;
     }
 
-    asked.query.actor_version = under->actor_version;
-    served.mode = asked.query.mode;
-    placement_answer(&asked.query, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
+    parsed_query.query.actor_version = conditions->actor_version;
+    serving_silos.mode = parsed_query.query.mode;
+    placement_answer(&parsed_query.query, candidates, count, silos->order, silos->drops, &chosen, &serving_silos.empty);
 
     for (uint32_t i = 0; i < count; i++) {
-        bool serves =
-            under->actor_version == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
+        bool serves = conditions->actor_version == NULL ? type_silos_serves(silos, i)
+                                                        : silos->drops[i] == DROP_REASON_UNSPECIFIED;
         if (!serves) {
             continue;
         }
-        served.all += groups[i].silos;
+        serving_silos.all += groups[i].silos;
         if (!candidates[i].suspect) {
-            served.ready += groups[i].silos;
+            serving_silos.ready += groups[i].silos;
         }
     }
-    return served;
+    return serving_silos;
 }
 
 struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_query *query,
                                        const struct placement_rules *rules)
 {
-    const struct query_conditions under = {.rules = rules, .state = silos->state};
-    return ask_groups(silos, query, &under, 0, silos->stopping + silos->staying);
+    const struct query_conditions conditions = {.rules = rules, .state = silos->state};
+    return ask_groups(silos, query, &conditions, 0, silos->stopping + silos->staying);
 }
 
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules)
 {
     const struct demand_query query = {.actor_type = actor_type};
-    const struct query_conditions under = {.rules = rules, .state = silos->state};
-    (void)ask_groups(silos, &query, &under, 0, silos->stopping + silos->staying + silos->added);
+    const struct query_conditions conditions = {.rules = rules, .state = silos->state};
+    (void)ask_groups(silos, &query, &conditions, 0, silos->stopping + silos->staying + silos->added);
 }
 
 /* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer eligible silos
@@ -358,13 +358,13 @@ static struct serving_silos ask_for_actors(const struct type_silos *silos, const
                                            const struct placement_rules *rules, uint32_t basis_points)
 {
     struct placement_state state = *silos->state;
-    struct query_conditions under = {.rules = rules, .state = &state, .actor_version = state.target};
+    struct query_conditions conditions = {.rules = rules, .state = &state, .actor_version = state.target};
     uint32_t count = silos->staying + silos->added;
     state.basis_points = basis_points;
 
-    struct serving_silos taken = ask_groups(silos, query, &under, silos->stopping, count);
-    under.actor_version = state.current;
-    struct serving_silos others = ask_groups(silos, query, &under, silos->stopping, count);
+    struct serving_silos taken = ask_groups(silos, query, &conditions, silos->stopping, count);
+    conditions.actor_version = state.current;
+    struct serving_silos others = ask_groups(silos, query, &conditions, silos->stopping, count);
 
     if (basis_points == 0) {
         return others;
@@ -376,9 +376,9 @@ struct serving_silos type_silos_left(const struct type_silos *silos, const struc
                                      const struct placement_rules *rules)
 {
     const struct stop_share *share = silos->share;
-    const struct query_conditions under = {.rules = rules, .state = silos->state};
+    const struct query_conditions conditions = {.rules = rules, .state = silos->state};
     if (share != NULL) {
         return ask_for_actors(silos, query, rules, share->basis_points);
     }
-    return ask_groups(silos, query, &under, silos->stopping, silos->staying + silos->added);
+    return ask_groups(silos, query, &conditions, silos->stopping, silos->staying + silos->added);
 }

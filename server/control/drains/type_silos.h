@@ -42,7 +42,7 @@ struct serving_silos {
 };
 
 /* Suspect silos may be dead, so it is not enough that only they are left. */
-static inline bool type_served_loses_last(struct serving_silos before, struct serving_silos left)
+static inline bool serving_silos_lose_last(struct serving_silos before, struct serving_silos left)
 {
     return before.ready > 0 ? left.ready == 0 : before.all > 0 && left.all == 0;
 }

@@ -106,8 +106,8 @@ static qvt_status list_type(struct round *round, qvt_slice name)
     scan_slots(loads, homes->slots);
 
     bool has_unhealthy = false;
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        has_unhealthy |= homes->scene.silos[i].is_unhealthy;
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        has_unhealthy |= homes->plan_input.silos[i].is_unhealthy;
     }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         type.load += round->loads.slots[i];
@@ -143,20 +143,20 @@ static qvt_status move_slots(void *data, qvt_slice actor_type, struct mirror_hom
 {
     struct round *round = data;
     const struct loads *loads = &round->balancer->loads;
-    const struct home_plan_input *scene = &homes->scene;
-    struct home_load **silos = calloc(scene->silo_count + 1, sizeof(struct home_load *));
+    const struct home_plan_input *input = &homes->plan_input;
+    struct home_load **silos = calloc(input->silo_count + 1, sizeof(struct home_load *));
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
-    for (uint32_t i = 0; i < scene->silo_count; i++) {
-        struct reported_load *load = loads_find(loads, scene->silos[i].incarnation);
+    for (uint32_t i = 0; i < input->silo_count; i++) {
+        struct reported_load *load = loads_find(loads, input->silos[i].incarnation);
         silos[i] = load != NULL ? &load->planned : &round->unknown;
     }
 
     loads_read_type(loads, actor_type, homes, round->loads.slots, NULL, NULL);
     round->loads.silos = silos;
     round->loads.now_us = store_wall_us(round->balancer->store);
-    const qvt_status status = home_load_plan(scene, &round->loads, homes->slots);
+    const qvt_status status = home_load_plan(input, &round->loads, homes->slots);
     free(silos);
     return status;
 }

@@ -211,8 +211,8 @@ void loads_read_type(const struct loads *loads, qvt_slice actor_type, const stru
                      uint32_t slot_loads[HOME_SLOTS], loads_on_actor on_actor, void *data)
 {
     memset(slot_loads, 0, HOME_SLOTS * sizeof slot_loads[0]);
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        const struct reported_load *load = loads_find(loads, homes->scene.silos[i].incarnation);
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        const struct reported_load *load = loads_find(loads, homes->plan_input.silos[i].incarnation);
         struct wire_field field, actor[ACTOR_LOAD_FIELD_LOAD + 1];
         if (load == NULL) {
             continue;

@@ -5,8 +5,8 @@
 #include "server/control/guard/proxies.h"
 #include "server/mirror/rollouts/rollout.h"
 
-/* What a tracker remembers of the old silos of one rollout. A proxy forgets their users when it restarts. Start from all
- * zero. */
+/* What a tracker remembers of the old silos of one rollout. A proxy forgets their users when it restarts. Start from
+ * all zero. */
 struct old_silo_usage {
     int64_t used_until_us; /* the users count as gone after this time; 0: the tracker knows of none */
     int64_t idle_us;       /* the longest --pin-idle */
@@ -14,7 +14,7 @@ struct old_silo_usage {
 };
 
 /* The evidence has its votes already. now_us is by a clock that runs while the tracker counts. */
-struct earlier_wait earlier_wait_judge(struct old_silo_usage *memory, const struct proxies *proxies,
+struct earlier_wait earlier_wait_judge(struct old_silo_usage *usage, const struct proxies *proxies,
                                        const rollout_message *rollout, const struct rollout_evidence *evidence,
                                        int64_t now_us);
 

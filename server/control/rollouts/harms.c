@@ -136,14 +136,14 @@ static struct answer ask_offers(const struct change_check *check, const struct p
 static struct answer ask(const struct change_check *check, const struct preview *preview,
                          const struct demand_query *query)
 {
-    struct parsed_query asked;
-    if (!query_read(&asked, query, &preview->offers)) {
+    struct parsed_query parsed_query;
+    if (!query_read(&parsed_query, query, &preview->offers)) {
         return (struct answer){.supply = SUPPLY_NONE};
     }
     if (preview->offers.has_homes) {
-        return ask_holders(&preview->offers, &asked.query);
+        return ask_holders(&preview->offers, &parsed_query.query);
     }
-    return ask_offers(check, preview, &asked.query);
+    return ask_offers(check, preview, &parsed_query.query);
 }
 
 /* ---- the callers of one type ---- */
@@ -159,10 +159,11 @@ static const struct mirror_service *find_service(const struct type_offers *offer
     return NULL;
 }
 
-static void list_callers(struct needing_callers *out, const struct change_check *check, const struct asked_query *asked)
+static void list_callers(struct needing_callers *out, const struct change_check *check,
+                         const struct asked_query *asked_query)
 {
     const struct mirror_service *service = find_service(&check->before.offers);
-    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (needs_caller_is_present(check->needs, service, caller)) {
             needing_callers_add(out, caller);
         }

@@ -151,7 +151,7 @@ bool mirror_type_has_homes(const struct mirror *mirror, qvt_slice actor_type)
     return mirror_home(mirror, actor_type, 0, &slot) != QVT_NOT_FOUND;
 }
 
-/* ---- the scene ---- */
+/* ---- the plan's input ---- */
 
 static int compare_silos(const void *a, const void *b)
 {
@@ -159,7 +159,7 @@ static int compare_silos(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* The builds of services that have a share in a scene. */
+/* The builds of services that have a share in the plan's input. */
 struct build_shares {
     const struct placement_build *builds[HOME_SHARES]; /* the first share is that of the type's state */
     uint32_t count;
@@ -200,7 +200,7 @@ static uint64_t sum_sizes(const struct mirror *mirror, const struct actor_type *
 
 /* Returns the index of the build's share, which is added if it is missing. 0: the build has none. A slot has one
  * holder, so services that share the type divide its slots by their sizes. */
-static uint32_t find_share(struct home_plan_input *scene, struct build_shares *shares,
+static uint32_t find_share(struct home_plan_input *input, struct build_shares *shares,
                            const struct placement_build *build)
 {
     if (build == NULL || placement_build_is_current(build) || build->slots == 0) {
@@ -215,27 +215,27 @@ static uint32_t find_share(struct home_plan_input *scene, struct build_shares *s
     if (index == shares->count && index < HOME_SHARES) {
         QVT_ASSERT(shares->size > 0); /* it includes the size of the build's service */
         shares->builds[shares->count++] = build;
-        scene->shares[index] = (uint32_t)(((uint64_t)build->slots * size_of(build) + shares->size - 1) / shares->size);
-        if (scene->rollout == 0) {
-            scene->rollout = build->slot_order;
+        input->shares[index] = (uint32_t)(((uint64_t)build->slots * size_of(build) + shares->size - 1) / shares->size);
+        if (input->rollout == 0) {
+            input->rollout = build->slot_order;
         }
     }
     return index % HOME_SHARES;
 }
 
-static void add_members(struct home_plan_input *scene, const struct mirror *mirror, const struct type_set *in,
+static void add_members(struct home_plan_input *input, const struct mirror *mirror, const struct type_set *in,
                         const struct placement_state *state, struct build_shares *shares)
 {
     const struct placement_build *build = set_build(mirror, in->set);
     uint32_t share = 0;
     if (has_homed_silos(in)) {
-        share = find_share(scene, shares, build);
+        share = find_share(input, shares, build);
     }
 
     for (uint32_t i = 0; in->version->homed != HOMED_NOT && i < in->set->member_count; i++) {
         const struct mirror_silo *silo = &in->set->members[i]->view;
         const struct placement_candidate candidate = silo_candidate(silo, in->version, build);
-        struct home_silo *added = &scene->silos[scene->silo_count++];
+        struct home_silo *added = &input->silos[input->silo_count++];
         *added = home_silo_make(silo->incarnation, &candidate, state);
         if (share > 0) {
             added->rank = HOME_TARGET + share;
@@ -245,19 +245,19 @@ static void add_members(struct home_plan_input *scene, const struct mirror *mirr
     }
 }
 
-/* Adds a slot's holder or target to the scene, if it is missing. It may have no record, or a record that asks for no
+/* Adds a slot's holder or target to the input, if it is missing. It may have no record, or a record that asks for no
  * homes. */
-static void add_named_silo(struct home_plan_input *scene, const struct mirror *mirror, uint64_t incarnation)
+static void add_named_silo(struct home_plan_input *input, const struct mirror *mirror, uint64_t incarnation)
 {
-    if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
+    if (incarnation == 0 || home_plan_find_silo(input, incarnation) != NULL) {
         return;
     }
 
-    uint32_t at = scene->silo_count++;
-    for (; at > 0 && scene->silos[at - 1].incarnation > incarnation; at--) {
-        scene->silos[at] = scene->silos[at - 1];
+    uint32_t at = input->silo_count++;
+    for (; at > 0 && input->silos[at - 1].incarnation > incarnation; at--) {
+        input->silos[at] = input->silos[at - 1];
     }
-    scene->silos[at] = (struct home_silo){.incarnation = incarnation,
+    input->silos[at] = (struct home_silo){.incarnation = incarnation,
                                           .role = incarnation_lives(mirror, incarnation) ? HOME_LEAVES : HOME_ENDED,
                                           .rank = HOME_OTHER};
 }
@@ -288,7 +288,7 @@ static qvt_status read_homes(struct mirror_homes *homes, const struct mirror *mi
 {
     const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
-    struct home_plan_input *scene = &homes->scene;
+    struct home_plan_input *input = &homes->plan_input;
     struct semver room[2];
     struct placement_state placement = {.rollout = 0};
     if (state != NULL) {
@@ -297,34 +297,34 @@ static qvt_status read_homes(struct mirror_homes *homes, const struct mirror *mi
 
     const struct image *first_block = NULL;
     QVT_TRY(find_block(mirror, actor_type, 0, &first_block));
-    homes->has_stale_links = mirror_home_links(mirror, first_block, &scene->links);
+    homes->has_stale_links = mirror_home_links(mirror, first_block, &input->links);
     QVT_TRY(mirror_home_slots(mirror, actor_type, homes->slots));
 
     /* Each slot may name a holder and a target that are not among the type's silos. */
-    scene->silos = malloc((mirror_candidate_count(mirror, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
-    if (scene->silos == NULL) {
+    input->silos = malloc((mirror_candidate_count(mirror, actor_type) + 2 * HOME_SLOTS) * sizeof *input->silos);
+    if (input->silos == NULL) {
         return QVT_NO_MEMORY;
     }
     struct build_shares shares = {.count = 1, .size = sum_sizes(mirror, type)};
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        add_members(scene, mirror, &type->sets[i], state == NULL ? NULL : &placement, &shares);
+        add_members(input, mirror, &type->sets[i], state == NULL ? NULL : &placement, &shares);
     }
-    qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
+    qsort(input->silos, input->silo_count, sizeof *input->silos, compare_silos);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        add_named_silo(scene, mirror, homes->slots[i].holder);
-        add_named_silo(scene, mirror, homes->slots[i].target);
+        add_named_silo(input, mirror, homes->slots[i].holder);
+        add_named_silo(input, mirror, homes->slots[i].target);
     }
 
     if (placement.target != NULL) {
-        scene->rollout = placement.rollout;
-        scene->shares[0] = rollout_share(placement.basis_points);
+        input->rollout = placement.rollout;
+        input->shares[0] = rollout_share(placement.basis_points);
     }
-    scene->counts_only = mirror_balance(mirror, actor_type) == BALANCE_COUNT;
+    input->counts_only = mirror_balance(mirror, actor_type) == BALANCE_COUNT;
     const struct record *setting = records_find(mirror, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
-    scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
-    scene->is_paced = mirror->limits.moves_from == 0;
-    scene->moves_from = scene->is_paced ? HOME_PACE_MOST : mirror->limits.moves_from;
-    scene->moves_to = mirror->limits.moves_to;
+    input->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
+    input->is_paced = mirror->limits.moves_from == 0;
+    input->moves_from = input->is_paced ? HOME_PACE_MOST : mirror->limits.moves_from;
+    input->moves_to = mirror->limits.moves_to;
     return QVT_OK;
 }
 
@@ -348,7 +348,7 @@ qvt_status mirror_homes_new(struct mirror_homes **out, const struct mirror *mirr
 void mirror_homes_free(struct mirror_homes *homes)
 {
     if (homes != NULL) {
-        free(homes->scene.silos);
+        free(homes->plan_input.silos);
         free(homes);
     }
 }
@@ -368,13 +368,13 @@ qvt_status mirror_homes_error(qvt_status status, const char *actor_type, qvt_err
 static void count_slots(const struct mirror_homes *homes, struct mirror_home_counts *counts)
 {
     bool is_in_use = false;
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        is_in_use |= homes->scene.silos[i].role < HOME_ENDED;
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        is_in_use |= homes->plan_input.silos[i].role < HOME_ENDED;
     }
 
     for (uint32_t i = 0; is_in_use && i < HOME_SLOTS; i++) {
         const struct home_slot *slot = &homes->slots[i];
-        const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
+        const struct home_silo *holder = home_plan_find_silo(&homes->plan_input, slot->holder);
         bool is_held = holder != NULL && holder->role < HOME_ENDED;
         counts->held += is_held && slot->target == 0;
         counts->moving += is_held && slot->target != 0;

@@ -53,8 +53,8 @@ bool mirror_home_links(const struct mirror *mirror, const struct image *first_bl
 /* The slots of a type, with the silos that hold them or may take them. */
 struct mirror_homes {
     struct home_slot slots[HOME_SLOTS];
-    struct home_plan_input scene; /* the records do not tell when leases end, so no silo is HOME_GONE */
-    bool has_stale_links;         /* the record has links of silos that have ended; the scene leaves them out */
+    struct home_plan_input plan_input; /* the records do not tell when leases end, so no silo is HOME_GONE */
+    bool has_stale_links;              /* the record has links of silos that have ended; plan_input leaves them out */
 };
 
 /* Makes a copy of the type's slots and silos. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */

@@ -102,19 +102,19 @@ struct compared_versions {
 static struct compared_versions read_compared_versions(const struct mirror_type_state *state, qvt_slice target,
                                                        const char *from)
 {
-    struct compared_versions compared = {.state = state};
-    compared.has_target = semver_read(&compared.target, target);
-    compared.has_from = semver_read(&compared.from, qvt_slice_text(from));
-    return compared;
+    struct compared_versions versions = {.state = state};
+    versions.has_target = semver_read(&versions.target, target);
+    versions.has_from = semver_read(&versions.from, qvt_slice_text(from));
+    return versions;
 }
 
 static enum rollout_side side_of_version(const struct mirror *mirror, const rollout_message *rollout,
-                                         const struct compared_versions *compared, struct version_set *set,
+                                         const struct compared_versions *versions, struct version_set *set,
                                          const struct semver *version)
 {
-    const struct mirror_type_state *state = compared->state;
-    const bool is_target = compared->has_target && placement_is(&compared->target, version);
-    const bool is_from = compared->has_from && placement_is(&compared->from, version);
+    const struct mirror_type_state *state = versions->state;
+    const bool is_target = versions->has_target && placement_is(&versions->target, version);
+    const bool is_from = versions->has_from && placement_is(&versions->from, version);
     bool carries = state != NULL && placement_is(state->placement.current, version) &&
                    !mirror_type_was_rolled_back(state, version);
     if (!(is_target || is_from || carries) || !set_uses_type_state(mirror, set) || !set_matches_rollout(rollout, set)) {
@@ -151,9 +151,9 @@ struct rollout_place mirror_rollout_place(const struct mirror *mirror, const str
         if (place.rollout == NULL) {
             return nowhere;
         }
-        const struct compared_versions compared =
+        const struct compared_versions versions =
             read_compared_versions(state, state->target_version, type_state_current(image_message(state->image)));
-        place.side = side_of_version(mirror, place.rollout, &compared, set, &version->semver);
+        place.side = side_of_version(mirror, place.rollout, &versions, set, &version->semver);
     }
 
     return place.side == ROLLOUT_SIDE_NONE ? nowhere : place;
@@ -172,12 +172,12 @@ static bool stands_by(const struct mirror *mirror, const rollout_message *rollou
 }
 
 static enum rollout_side side_of_set(const struct mirror *mirror, const rollout_message *rollout,
-                                     const struct compared_versions *compared, const struct type_set *set)
+                                     const struct compared_versions *versions, const struct type_set *set)
 {
     if (rollout_has_service(rollout)) {
         return side_of_build(mirror, rollout, set->set);
     }
-    return side_of_version(mirror, rollout, compared, set->set, &set->version->semver);
+    return side_of_version(mirror, rollout, versions, set->set, &set->version->semver);
 }
 
 struct version_facts rollout_side_facts(const struct mirror *mirror, const rollout_message *rollout,
@@ -185,10 +185,10 @@ struct version_facts rollout_side_facts(const struct mirror *mirror, const rollo
 {
     const qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
-    struct compared_versions compared = {.state = NULL};
+    struct compared_versions versions = {.state = NULL};
     if (!rollout_has_service(rollout)) {
         const bool is_in_rollout = state != NULL && state->placement.rollout == rollout->number;
-        compared = read_compared_versions(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),
+        versions = read_compared_versions(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),
                                           type->from_version);
     }
 
@@ -199,7 +199,7 @@ struct version_facts rollout_side_facts(const struct mirror *mirror, const rollo
         if (!set->runs && !set->has_schema) {
             continue; /* dead silos tell only their schema, and there may be a thousand of them */
         }
-        if (side_of_set(mirror, rollout, &compared, set) != side) {
+        if (side_of_set(mirror, rollout, &versions, set) != side) {
             continue;
         }
 

@@ -174,8 +174,8 @@ static const char *find_obstacle(const struct mirror_homes *homes, uint32_t inde
 {
     uint64_t target = silo->incarnation;
     const struct home_slot *slot = &homes->slots[index];
-    const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
-    const struct home_silo *taker = home_scene_find(&homes->scene, target);
+    const struct home_silo *holder = home_plan_find_silo(&homes->plan_input, slot->holder);
+    const struct home_silo *taker = home_plan_find_silo(&homes->plan_input, target);
 
     if (holder == NULL || holder->role >= HOME_ENDED) {
         return "no living silo holds the slot";
@@ -190,14 +190,14 @@ static const char *find_obstacle(const struct mirror_homes *homes, uint32_t inde
     if (taker->role != HOME_TAKES) {
         return explain_role(silo);
     }
-    if (home_links_bar(&homes->scene.links, slot->holder, target)) {
+    if (home_links_bar(&homes->plan_input.links, slot->holder, target)) {
         return "the holder has not reached the silo's peer port";
     }
 
-    if (!home_plan_allows(&homes->scene, homes->slots, index, NULL, taker)) {
+    if (!home_plan_allows(&homes->plan_input, homes->slots, index, NULL, taker)) {
         return "the slot belongs to another version";
     }
-    if (!home_plan_allows(&homes->scene, homes->slots, index, holder, taker)) {
+    if (!home_plan_allows(&homes->plan_input, homes->slots, index, holder, taker)) {
         return "the silo cannot read the states that the holder writes";
     }
     return NULL;

@@ -44,12 +44,12 @@ static void move_times_deinit(struct move_times *times)
     times->slots = NULL;
 }
 
-static int64_t next_rest_us(const struct move_time *timed, const struct home_plan_input *scene)
+static int64_t next_rest_us(const struct move_time *timed, const struct home_plan_input *input)
 {
-    const struct home_silo *target = home_scene_find(scene, timed->seen.target);
+    const struct home_silo *target = home_plan_find_silo(input, timed->seen.target);
     /* The slot may go to another silo at once if its target has ended, or if the links bar that target. */
     if (target == NULL || target->role >= HOME_ENDED ||
-        home_links_bar(&scene->links, timed->seen.holder, timed->seen.target)) {
+        home_links_bar(&input->links, timed->seen.holder, timed->seen.target)) {
         return 0;
     }
 
@@ -59,17 +59,17 @@ static int64_t next_rest_us(const struct move_time *timed, const struct home_pla
     return timed->rest_us == 0 ? REST_FIRST_US : 2 * timed->rest_us;
 }
 
-static void update_move_time(struct move_time *timed, const struct home_slot *slot, const struct home_plan_input *scene,
+static void update_move_time(struct move_time *timed, const struct home_slot *slot, const struct home_plan_input *input,
                              int64_t now_us)
 {
     if (slot->holder != timed->seen.holder || (slot->is_from_storage && !timed->seen.is_from_storage)) {
         timed->rest_us = 0;
     } else if (slot->term != timed->seen.term) {
-        timed->rest_us = next_rest_us(timed, scene);
+        timed->rest_us = next_rest_us(timed, input);
     }
 
     /* A stop has little time, and proxies cut a long request only while its slot moves. */
-    const struct home_silo *holder = home_scene_find(scene, slot->holder);
+    const struct home_silo *holder = home_plan_find_silo(input, slot->holder);
     const bool is_stopping = holder != NULL && holder->role == HOME_LEAVES && holder->awaits_proxies;
     if (is_stopping && (!timed->is_stopping || slot->failure == MOVE_FAILURE_CALL_TOO_LONG)) {
         timed->rest_us = shorter_of(timed->rest_us, REST_FIRST_US);
@@ -92,7 +92,7 @@ static bool has_moves(const struct mirror_homes *homes)
     return false;
 }
 
-/* Compares the slots with those of the last call. Marks moves as overdue, and fills homes->scene.rests. Lowers *due_us
+/* Compares the slots with those of the last call. Marks moves as overdue, and fills plan_input.rests. Lowers *due_us
  * to the moment when time alone changes the result. NO_MEMORY. */
 static qvt_status move_times_update(struct move_times *times, struct mirror_homes *homes, int64_t overdue_us,
                                     int64_t now_us, int64_t *due_us)
@@ -111,11 +111,11 @@ static qvt_status move_times_update(struct move_times *times, struct mirror_home
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct move_time *timed = &times->slots[i];
         struct home_slot *slot = &homes->slots[i];
-        update_move_time(timed, slot, &homes->scene, now_us);
+        update_move_time(timed, slot, &homes->plan_input, now_us);
 
         int64_t end_us = timed->since_us + (slot->target != 0 ? overdue_us : timed->rest_us);
         slot->is_overdue |= slot->target != 0 && end_us <= now_us;
-        homes->scene.rests[i] = slot->target == 0 && end_us > now_us;
+        homes->plan_input.rests[i] = slot->target == 0 && end_us > now_us;
         if (end_us > now_us) {
             *due_us = earlier_of(*due_us, end_us);
         }
@@ -450,10 +450,10 @@ static void on_planned(void *data, const struct replica_outcome *outcome)
 }
 
 /* Marks the ended silos whose last lease is over as gone, and sets when the next one will be. */
-static void mark_gone_silos(struct planned_type *type, struct home_plan_input *scene)
+static void mark_gone_silos(struct planned_type *type, struct home_plan_input *input)
 {
-    for (uint32_t i = 0; i < scene->silo_count; i++) {
-        struct home_silo *silo = &scene->silos[i];
+    for (uint32_t i = 0; i < input->silo_count; i++) {
+        struct home_silo *silo = &input->silos[i];
         if (silo->role != HOME_ENDED) {
             continue;
         }
@@ -477,23 +477,23 @@ static qvt_status submit_plan(struct planned_type *type, struct mirror_homes **h
     struct home_slot before[HOME_SLOTS];
     memcpy(before, slots, sizeof before);
 
-    mark_gone_silos(type, &(*homes)->scene);
+    mark_gone_silos(type, &(*homes)->plan_input);
     QVT_TRY(move_times_update(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
                               &type->due_us));
-    QVT_TRY(home_joins_update(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),
-                              &type->due_us));
-    QVT_TRY(home_pace_plan(&type->pace, &(*homes)->scene, slots, replica_now_us(replica)));
+    QVT_TRY(home_joins_update(&type->joins, &(*homes)->plan_input, replica->limits.replace_wait_us,
+                              replica_now_us(replica), &type->due_us));
+    QVT_TRY(home_pace_plan(&type->pace, &(*homes)->plan_input, slots, replica_now_us(replica)));
     if (rule != NULL) {
         QVT_TRY(rule(data, name_of(type), *homes));
     }
 
-    bool is_unused = (*homes)->scene.silo_count == 0;
+    bool is_unused = (*homes)->plan_input.silo_count == 0;
     bool changes = is_unused || (*homes)->has_stale_links;
     type->has_rests = false;
     struct planned_homes planned = {name_of(type), is_unused ? NULL : slots, &type->is_outdated, false};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         changes |= !home_slot_equal(&before[i], &slots[i]);
-        type->has_rests |= (*homes)->scene.rests[i];
+        type->has_rests |= (*homes)->plan_input.rests[i];
         planned.reports_overdue |= slots[i].is_overdue && !before[i].is_overdue;
     }
 

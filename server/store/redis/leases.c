@@ -196,17 +196,17 @@ struct lapsed_call {
 
 static void on_lapsed(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    const struct lapsed_call *lapsed = (const struct lapsed_call *)(const void *)call;
+    const struct lapsed_call *lapsed_call = (const struct lapsed_call *)(const void *)call;
     (void)why;
     if (result != REDIS_ANSWERED || reply->elements <= ANSWER_MORE) {
-        lapsed->on_lapsed(lapsed->data, QVT_UNAVAILABLE, NULL, 0);
+        lapsed_call->on_lapsed(lapsed_call->data, QVT_UNAVAILABLE, NULL, 0);
         return;
     }
 
     const redisReply *over = reply->element[ANSWER_MORE];
     uint64_t *incarnations = malloc((over->elements + 1) * sizeof *incarnations);
     if (incarnations == NULL) {
-        lapsed->on_lapsed(lapsed->data, QVT_NO_MEMORY, NULL, 0);
+        lapsed_call->on_lapsed(lapsed_call->data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
     for (size_t i = 0; i < over->elements; i++) {
@@ -214,26 +214,26 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
     }
 
     redis_update_next_lapse(call->log, reply);
-    lapsed->on_lapsed(lapsed->data, QVT_OK, incarnations, over->elements);
+    lapsed_call->on_lapsed(lapsed_call->data, QVT_OK, incarnations, over->elements);
     free(incarnations);
 }
 
 static void ask_for_lapsed_leases(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    struct lapsed_call *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
-    if (lapsed == NULL) {
+    struct lapsed_call *lapsed_call = redis_call_new(sizeof *lapsed_call, log, "lapsed", on_lapsed);
+    if (lapsed_call == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
 
-    redis_command_uint(&lapsed->call.command, max);
-    lapsed->on_lapsed = callback;
-    lapsed->data = data;
+    redis_command_uint(&lapsed_call->call.command, max);
+    lapsed_call->on_lapsed = callback;
+    lapsed_call->data = data;
 
     /* Even if this call fails, the next answer of the script tells the next lapse. */
     log->next_lapse_us = INT64_MAX;
-    redis_call_start(&lapsed->call);
+    redis_call_start(&lapsed_call->call);
 }
 
 static int64_t next_lapse_us(const struct store_log *base)

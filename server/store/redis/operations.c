@@ -137,40 +137,40 @@ struct forget_state {
 
 static void on_unlisted(void *data, const redisReply *reply)
 {
-    struct forget_state asked = *(struct forget_state *)data;
+    struct forget_state state = *(struct forget_state *)data;
     free(data);
     if (reply == NULL || reply->type != REDIS_REPLY_INTEGER) {
-        asked.on_head(asked.data, QVT_UNAVAILABLE, NULL);
+        state.on_head(state.data, QVT_UNAVAILABLE, NULL);
         return;
     }
 
-    struct forget_call *forget = redis_call_new(sizeof *forget, asked.log, "forget", on_forgotten);
+    struct forget_call *forget = redis_call_new(sizeof *forget, state.log, "forget", on_forgotten);
     if (forget == NULL) {
-        asked.on_head(asked.data, QVT_NO_MEMORY, NULL);
+        state.on_head(state.data, QVT_NO_MEMORY, NULL);
         return;
     }
 
     redis_add_saved_keys(&forget->call);
-    redis_command_head(&forget->call.command, &asked.seen);
-    forget->on_head = asked.on_head;
-    forget->data = asked.data;
+    redis_command_head(&forget->call.command, &state.seen);
+    forget->on_head = state.on_head;
+    forget->data = state.data;
     redis_call_start(&forget->call);
 }
 
 void redis_forget(struct store_log *base, const struct position *seen, store_on_head on_head, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    struct forget_state *asked = malloc(sizeof *asked);
-    if (asked == NULL) {
+    struct forget_state *state = malloc(sizeof *state);
+    if (state == NULL) {
         on_head(data, QVT_NO_MEMORY, NULL);
         return;
     }
 
-    *asked = (struct forget_state){log, *seen, on_head, data};
+    *state = (struct forget_state){log, *seen, on_head, data};
     qvt_status status =
-        redis_conn_ask(log->store->conn, 0, on_unlisted, asked, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
+        redis_conn_ask(log->store->conn, 0, on_unlisted, state, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
     if (status != QVT_OK) {
-        free(asked);
+        free(state);
         on_head(data, status, NULL);
     }
 }

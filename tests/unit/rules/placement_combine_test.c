@@ -145,13 +145,13 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR,
                                           .ramp_target = qvt_slice_text("2.0.0-rc.1"),
                                           .ramp_basis_points = basis_points};
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     uint32_t order;
     enum proto_drop_reason drop;
     uint32_t chosen;
     enum proto_empty_reason empty;
-    EXPECT_EQUAL_FATAL(placement_request_read(&asked, request, &rules, NULL, NULL), QVT_OK);
-    placement_answer(&asked.query, &silo, 1, &order, &drop, &chosen, &empty);
+    EXPECT_EQUAL_FATAL(placement_request_read(&parsed_query, request, &rules, NULL, NULL), QVT_OK);
+    placement_answer(&parsed_query.query, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
 
@@ -167,10 +167,10 @@ static void ramp_of_0_percent_offers_its_prerelease_to_nobody(void)
 
 static bool combine_no_older(struct placement_request request, struct placement_rules rules)
 {
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     request.actor_type = qvt_slice_text("Order");
-    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
-    return asked.query.no_older;
+    EXPECT_EQUAL_FATAL(placement_request_read(&parsed_query, &request, &rules, NULL, NULL), QVT_OK);
+    return parsed_query.query.no_older;
 }
 
 static void no_older_of_the_request_overrides_the_policy(void)

@@ -202,9 +202,9 @@ struct listed_drain {
     char key[24 + SILO_ID_MAX];
 };
 
-static qvt_slice key_of(const struct listed_drain *listed)
+static qvt_slice key_of(const struct listed_drain *entry)
 {
-    return qvt_slice_make(listed->key, listed->key_len);
+    return qvt_slice_make(entry->key, entry->key_len);
 }
 
 static int compare_listed_drains(const void *a, const void *b)
@@ -220,17 +220,17 @@ static size_t collect_drains(const struct mirror *mirror, qvt_slice after, struc
     for (; image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
          image = mirror_record_after(mirror, RECORD_KIND_DRAIN, image_key(image))) {
         const struct mirror_drain drain = drain_view(image);
-        struct listed_drain listed = {.image = image};
+        struct listed_drain entry = {.image = image};
         if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, mirror_silo(mirror, drain.silo_id))) {
             continue;
         }
 
-        int len = snprintf(listed.key, sizeof listed.key, "%020" PRId64 "%.*s", drain.started_at_us,
+        int len = snprintf(entry.key, sizeof entry.key, "%020" PRId64 "%.*s", drain.started_at_us,
                            (int)drain.silo_id.len, (const char *)drain.silo_id.data);
-        listed.key_len = (size_t)len;
-        if (qvt_slice_compare(key_of(&listed), after) > 0) {
+        entry.key_len = (size_t)len;
+        if (qvt_slice_compare(key_of(&entry), after) > 0) {
             if (out != NULL) {
-                out[count] = listed;
+                out[count] = entry;
             }
             count++;
         }

@@ -217,13 +217,13 @@ struct plan_arrays {
     struct stop_share *shares;
 };
 
-static void free_plan(struct plan_arrays *asked)
+static void free_plan(struct plan_arrays *arrays)
 {
-    free(asked->silo_ids);
-    free(asked->added);
-    free(asked->versions);
-    free(asked->policies);
-    free(asked->shares);
+    free(arrays->silo_ids);
+    free(arrays->added);
+    free(arrays->versions);
+    free(arrays->policies);
+    free(arrays->shares);
 }
 
 static size_t count_added_versions(const stop_request *request)
@@ -235,37 +235,37 @@ static size_t count_added_versions(const stop_request *request)
     return count;
 }
 
-static qvt_status make_plan(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
+static qvt_status make_plan(struct plan_arrays *arrays, const stop_request *request, qvt_error *error)
 {
     size_t added = count_added_versions(request);
-    asked->silo_ids = calloc(request->n_silo_ids + 1, sizeof(*asked->silo_ids));
-    asked->added = calloc(added + 1, sizeof(*asked->added));
-    asked->versions = calloc(added + 1, sizeof(*asked->versions));
-    asked->policies = calloc(request->n_policies + 1, sizeof(*asked->policies));
-    asked->shares = calloc(request->n_shares + 1, sizeof(*asked->shares));
+    arrays->silo_ids = calloc(request->n_silo_ids + 1, sizeof(*arrays->silo_ids));
+    arrays->added = calloc(added + 1, sizeof(*arrays->added));
+    arrays->versions = calloc(added + 1, sizeof(*arrays->versions));
+    arrays->policies = calloc(request->n_policies + 1, sizeof(*arrays->policies));
+    arrays->shares = calloc(request->n_shares + 1, sizeof(*arrays->shares));
 
-    asked->plan.silo_ids = asked->silo_ids;
-    asked->plan.added = asked->added;
-    asked->plan.policies = asked->policies;
-    asked->plan.shares = asked->shares;
+    arrays->plan.silo_ids = arrays->silo_ids;
+    arrays->plan.added = arrays->added;
+    arrays->plan.policies = arrays->policies;
+    arrays->plan.shares = arrays->shares;
 
-    bool has_memory = asked->silo_ids != NULL && asked->added != NULL && asked->versions != NULL &&
-                      asked->policies != NULL && asked->shares != NULL;
+    bool has_memory = arrays->silo_ids != NULL && arrays->added != NULL && arrays->versions != NULL &&
+                      arrays->policies != NULL && arrays->shares != NULL;
     if (!has_memory) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");
     }
     return QVT_OK;
 }
 
-static qvt_status read_silo_ids(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
+static qvt_status read_silo_ids(struct plan_arrays *arrays, const stop_request *request, qvt_error *error)
 {
     for (size_t i = 0; i < request->n_silo_ids; i++) {
         qvt_slice silo_id = qvt_slice_text(request->silo_ids[i]);
         QVT_TRY(validate_silo_id(silo_id, "silo_ids", error));
-        if (mirror_silo(asked->plan.mirror, silo_id) == NULL) {
+        if (mirror_silo(arrays->plan.mirror, silo_id) == NULL) {
             return incarnation_refuse_unknown(silo_id, error);
         }
-        asked->silo_ids[asked->plan.silo_count++] = silo_id;
+        arrays->silo_ids[arrays->plan.silo_count++] = silo_id;
     }
     return QVT_OK;
 }
@@ -294,7 +294,8 @@ static struct placement_candidate make_candidate(const Quark__Version__V1__SiloI
     return candidate;
 }
 
-static qvt_status read_added_silo(struct plan_arrays *asked, const Quark__Version__V1__SiloInfo *silo, qvt_error *error)
+static qvt_status read_added_silo(struct plan_arrays *arrays, const Quark__Version__V1__SiloInfo *silo,
+                                  qvt_error *error)
 {
     QVT_TRY(validate_status((int)silo->status, true, "added_silos.status", error));
     QVT_TRY(validate_scheduling((int)silo->scheduling, true, "added_silos.scheduling", error));
@@ -302,21 +303,21 @@ static qvt_status read_added_silo(struct plan_arrays *asked, const Quark__Versio
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
         const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
         qvt_slice text = qvt_slice_text(entry->value == NULL ? "" : entry->value->version);
-        struct semver *version = &asked->versions[asked->plan.added_count];
+        struct semver *version = &arrays->versions[arrays->plan.added_count];
         const char *why = NULL;
         QVT_TRY(validate_type_version(entry->key, text, "added_silos.actor_type_versions", error));
         QVT_TRY(semver_parse(version, text, &why));
-        asked->added[asked->plan.added_count++] =
+        arrays->added[arrays->plan.added_count++] =
             (struct stop_added){qvt_slice_text(entry->key), make_candidate(silo, entry->value, version)};
     }
     return QVT_OK;
 }
 
-static qvt_status read_policy(struct plan_arrays *asked, const Quark__Version__V1__Policy *policy, qvt_error *error)
+static qvt_status read_policy(struct plan_arrays *arrays, const Quark__Version__V1__Policy *policy, qvt_error *error)
 {
     QVT_TRY(policy_check(policy, error));
 
-    struct stop_policy *out = &asked->policies[asked->plan.policy_count++];
+    struct stop_policy *out = &arrays->policies[arrays->plan.policy_count++];
     out->actor_type = qvt_slice_text(policy->actor_type);
     out->rules = (struct placement_rules){
         .mode = (enum proto_compatibility_mode)policy->mode,
@@ -336,10 +337,11 @@ static qvt_status read_policy(struct plan_arrays *asked, const Quark__Version__V
     return validate_actor_type(out->actor_type, "policies.actor_type", error);
 }
 
-static qvt_status read_share(struct plan_arrays *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
+static qvt_status read_share(struct plan_arrays *arrays, const Quark__Version__V1__AssumedShare *share,
+                             qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(share->actor_type);
-    const struct mirror_type_state *state = mirror_type_state(asked->plan.mirror, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(arrays->plan.mirror, actor_type);
     if (share->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
         return qvt_error_field(error, "shares.basis_points", "%s: a share is at most 100%%",
                                AMOUNT_PERCENT(share->basis_points));
@@ -349,7 +351,7 @@ static qvt_status read_share(struct plan_arrays *asked, const Quark__Version__V1
                                UTF8_SHORT_TEXT(share->actor_type));
     }
 
-    asked->shares[asked->plan.share_count++] = (struct stop_share){actor_type, share->basis_points};
+    arrays->shares[arrays->plan.share_count++] = (struct stop_share){actor_type, share->basis_points};
     return QVT_OK;
 }
 
@@ -361,7 +363,7 @@ static qvt_status check_assumption_count(size_t count, const char *field, qvt_er
     return QVT_OK;
 }
 
-static qvt_status read_plan(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
+static qvt_status read_plan(struct plan_arrays *arrays, const stop_request *request, qvt_error *error)
 {
     if (request->n_silo_ids + request->n_added_silos + request->n_policies + request->n_shares == 0) {
         return qvt_error_field(error, "silo_ids", "silo_ids is missing: name the silos that would stop");
@@ -370,16 +372,16 @@ static qvt_status read_plan(struct plan_arrays *asked, const stop_request *reque
     QVT_TRY(check_assumption_count(request->n_policies, "policies", error));
     QVT_TRY(check_assumption_count(request->n_shares, "shares", error));
 
-    QVT_TRY(make_plan(asked, request, error));
-    QVT_TRY(read_silo_ids(asked, request, error));
+    QVT_TRY(make_plan(arrays, request, error));
+    QVT_TRY(read_silo_ids(arrays, request, error));
     for (size_t i = 0; i < request->n_added_silos; i++) {
-        QVT_TRY(read_added_silo(asked, request->added_silos[i], error));
+        QVT_TRY(read_added_silo(arrays, request->added_silos[i], error));
     }
     for (size_t i = 0; i < request->n_policies; i++) {
-        QVT_TRY(read_policy(asked, request->policies[i], error));
+        QVT_TRY(read_policy(arrays, request->policies[i], error));
     }
     for (size_t i = 0; i < request->n_shares; i++) {
-        QVT_TRY(read_share(asked, request->shares[i], error));
+        QVT_TRY(read_share(arrays, request->shares[i], error));
     }
     return QVT_OK;
 }
@@ -412,12 +414,12 @@ static qvt_status answer_check(struct read *read, struct stop_plan *plan, bool k
 
 static qvt_status check_stop(struct read *read, const stop_request *request, bool knows_all_callers, qvt_error *error)
 {
-    struct plan_arrays asked = {.plan = {.mirror = read->mirror}};
-    qvt_status status = read_plan(&asked, request, error);
+    struct plan_arrays arrays = {.plan = {.mirror = read->mirror}};
+    qvt_status status = read_plan(&arrays, request, error);
     if (status == QVT_OK) {
-        status = answer_check(read, &asked.plan, knows_all_callers, error);
+        status = answer_check(read, &arrays.plan, knows_all_callers, error);
     }
-    free_plan(&asked);
+    free_plan(&arrays);
     return status;
 }
 

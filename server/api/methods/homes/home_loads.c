@@ -18,14 +18,14 @@ struct highest_loads {
 /* A loads_on_actor. */
 static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load)
 {
-    struct highest_loads *hottest = data;
-    uint32_t at = hottest->count;
-    for (; at > 0 && hottest->list[at - 1].load < load; at--) {
-        hottest->list[at] = hottest->list[at - 1];
+    struct highest_loads *loads = data;
+    uint32_t at = loads->count;
+    for (; at > 0 && loads->list[at - 1].load < load; at--) {
+        loads->list[at] = loads->list[at - 1];
     }
-    hottest->list[at] = (struct hot){actor_id, slot, load};
-    if (hottest->count < HOT_MAX && load > 0) {
-        hottest->count++;
+    loads->list[at] = (struct hot){actor_id, slot, load};
+    if (loads->count < HOT_MAX && load > 0) {
+        loads->count++;
     }
 }
 
@@ -79,8 +79,8 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mir
     const struct loads *loads = controller_loads(read->cluster->controller);
     struct highest_loads actors = {.count = 0};
     double load = 0, weight = 0;
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        const struct reported_load *silo = loads_find(loads, homes->scene.silos[i].incarnation);
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        const struct reported_load *silo = loads_find(loads, homes->plan_input.silos[i].incarnation);
         if (silo != NULL) {
             load += silo->said.load;
             weight += silo->said.weight;
@@ -92,7 +92,7 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mir
     loads_read_type(loads, actor_type, homes, shown->slots, add_hot, &actors);
 
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_BALANCE,
-                homes->scene.counts_only ? BALANCE_COUNT : BALANCE_LOAD);
+                homes->plan_input.counts_only ? BALANCE_COUNT : BALANCE_LOAD);
     encode_highest_loads(read, shown, &actors);
     encode_last_moves(read, actor_type);
 }

@@ -80,7 +80,7 @@ static void encode_move(struct read *read, uint32_t index, const struct home_slo
     encode_end(encoder, GET_HOMES_RESPONSE_FIELD_MOVES, offset);
 }
 
-/* The scene has only links between living silos. */
+/* The plan's input has only links between living silos. */
 static void encode_blocked_links(struct read *read, const struct home_links *links)
 {
     struct encoder *encoder = &read->encoder;
@@ -104,10 +104,10 @@ static void encode_blocked_links(struct read *read, const struct home_links *lin
 static const char *describe_new_silo(char out[WAIT_TEXT_MAX], const struct read *read, qvt_slice actor_type,
                                      const struct mirror_homes *homes)
 {
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        const uint64_t incarnation = homes->scene.silos[i].incarnation;
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        const uint64_t incarnation = homes->plan_input.silos[i].incarnation;
         const struct share share = share_of(homes, incarnation);
-        if (homes->scene.silos[i].role == HOME_TAKES && share.held + share.arriving == 0 &&
+        if (homes->plan_input.silos[i].role == HOME_TAKES && share.held + share.arriving == 0 &&
             replica_is_silo_waiting(read->cluster->replica, actor_type, incarnation)) {
             utf8_format(out, WAIT_TEXT_MAX,
                         "the end of --replace-wait: \"%s\" joined soon after another silo left, so it first waits for "
@@ -128,14 +128,14 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct m
 
     uint32_t unheld = share_of(homes, 0).held;
     const char *waits_for = unheld > 0 ? NO_TAKER : "";
-    if (unheld == 0 && homes->scene.links.count > 0) {
+    if (unheld == 0 && homes->plan_input.links.count > 0) {
         waits_for = "a way to the peer port of a silo; no slot moves there until its holder has reached it";
     } else if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
         waits_for = "the end of a pause, because a holder gave a move up; the log of that silo says why";
     }
 
-    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
-        const struct home_silo *silo = &homes->scene.silos[i];
+    for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {
+        const struct home_silo *silo = &homes->plan_input.silos[i];
         const struct share share = share_of(homes, silo->incarnation);
         if (share.held + share.arriving == 0) {
             continue;
@@ -154,7 +154,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct m
             encode_move(read, i, &homes->slots[i]);
         }
     }
-    encode_blocked_links(read, &homes->scene.links);
+    encode_blocked_links(read, &homes->plan_input.links);
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_UNHELD_SLOTS, unheld);
 
     if (mirror_homes_are_on_hold(replica_mirror(read->cluster->replica))) {

@@ -31,19 +31,20 @@ static bool build_serves(const struct rollback *rollback, uint64_t key, const st
     return false;
 }
 
-/* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the rejected
- * build end with it. If no record tells the versions of the earlier build, every caller that names a version counts. */
-static void find_moved_on(const struct rollback *rollback, const struct asked_query *asked,
+/* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the
+ * rejected build end with it. If no record tells the versions of the earlier build, every caller that names a version
+ * counts. */
+static void find_moved_on(const struct rollback *rollback, const struct asked_query *asked_query,
                           struct needing_callers *found)
 {
     struct parsed_query read;
-    if (query_version(&asked->query).len == 0 || !query_read(&read, &asked->query, &rollback->offers) ||
+    if (query_version(&asked_query->query).len == 0 || !query_read(&read, &asked_query->query, &rollback->offers) ||
         !build_serves(rollback, rollback->rejected->key, &read.query) ||
         build_serves(rollback, rollback->earlier->key, &read.query)) {
         return;
     }
 
-    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (query_caller_counts(rollback->mirror, caller, rollback->now_us) &&
             query_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
             needing_callers_add(found, caller);
@@ -67,13 +68,13 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
 }
 
 /* The earlier build may have no silos now. Its queries still count, because it is about to start again. */
-static void find_stranded_callers(struct rollback *rollback, const struct asked_query *asked)
+static void find_stranded_callers(struct rollback *rollback, const struct asked_query *asked_query)
 {
-    if (asked->query.is_rest || query_is_served(&asked->query, &rollback->offers)) {
+    if (asked_query->query.is_rest || query_is_served(&asked_query->query, &rollback->offers)) {
         return;
     }
 
-    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (demand_may_ask(caller, rollback->now_us) &&
             query_caller_build(rollback->mirror, caller) == rollback->earlier->key) {
             needing_callers_add(&rollback->stranded, caller);

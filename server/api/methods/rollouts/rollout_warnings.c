@@ -63,12 +63,12 @@ struct type_policy {
 };
 
 /* Whether a caller that asks for the version gets the target by the policy in force. */
-static bool lets_through(const struct type_policy *barrier, const struct semver *asked)
+static bool lets_through(const struct type_policy *policy, const struct semver *asked)
 {
     const struct placement_candidate candidate = {
-        .version = &barrier->target, .status = SILO_STATUS_ACTIVE, .scheduling = SCHEDULING_SCHEDULABLE};
+        .version = &policy->target, .status = SILO_STATUS_ACTIVE, .scheduling = SCHEDULING_SCHEDULABLE};
     struct placement_query query = {
-        .version = asked, .mode = barrier->rules.mode, .selector = SELECTOR_ALL, .ramp_target = &barrier->target};
+        .version = asked, .mode = policy->rules.mode, .selector = SELECTOR_ALL, .ramp_target = &policy->target};
     struct range range;
     const char *why;
     enum proto_drop_reason drop;
@@ -76,8 +76,8 @@ static bool lets_through(const struct type_policy *barrier, const struct semver 
     uint32_t order;
     uint32_t chosen;
 
-    if (barrier->rules.mode == COMPATIBILITY_MODE_RANGE) {
-        if (range_parse(&range, barrier->rules.range, &why) != QVT_OK) {
+    if (policy->rules.mode == COMPATIBILITY_MODE_RANGE) {
+        if (range_parse(&range, policy->rules.range, &why) != QVT_OK) {
             return true;
         }
         query.range = &range;
@@ -92,10 +92,10 @@ static bool uses_policy(const struct demand_query *query)
     return query->mode == COMPATIBILITY_MODE_UNSPECIFIED && query->range.len == 0;
 }
 
-static bool is_kept_out(const struct type_policy *barrier, const struct demand_query *query)
+static bool is_kept_out(const struct type_policy *policy, const struct demand_query *query)
 {
     struct semver asked;
-    return uses_policy(query) && semver_read(&asked, query->version) && !lets_through(barrier, &asked);
+    return uses_policy(query) && semver_read(&asked, query->version) && !lets_through(policy, &asked);
 }
 
 /* The queries of the last 10 minutes. */
@@ -106,9 +106,9 @@ struct recent_demand {
 };
 
 /* Whether callers asked for the type, and each of them named a mode or a range. */
-static bool is_policy_unused(const struct type_policy *barrier, const struct recent_demand *demanded)
+static bool is_policy_unused(const struct type_policy *policy, const struct recent_demand *recent_demand)
 {
-    const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
+    const struct demand_type *asked = demand_about(recent_demand->demand, policy->actor_type);
     for (size_t i = 0; i < asked->count; i++) {
         if (uses_policy(&asked->list[i]->query)) {
             return false;
@@ -118,19 +118,19 @@ static bool is_policy_unused(const struct type_policy *barrier, const struct rec
 }
 
 /* Collects the named callers that the policy keeps from the target, ranked by their finds. */
-static size_t read_callers(const struct type_policy *barrier, const struct recent_demand *demanded,
+static size_t read_callers(const struct type_policy *policy, const struct recent_demand *recent_demand,
                            struct query_caller callers[CALLERS_READ])
 {
-    const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
+    const struct demand_type *asked = demand_about(recent_demand->demand, policy->actor_type);
     size_t count = 0;
     for (size_t i = 0; i < asked->count; i++) {
-        if (!is_kept_out(barrier, &asked->list[i]->query)) {
+        if (!is_kept_out(policy, &asked->list[i]->query)) {
             continue;
         }
         const struct demand_caller *caller = asked->list[i]->callers;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
-            if (caller->who.name.len > 0 && query_caller_counts(demanded->mirror, caller, demanded->now_us)) {
-                const uint64_t finds = demand_finds(caller, demanded->now_us);
+            if (caller->who.name.len > 0 && query_caller_counts(recent_demand->mirror, caller, recent_demand->now_us)) {
+                const uint64_t finds = demand_finds(caller, recent_demand->now_us);
                 callers[count++] = (struct query_caller){.name = caller->who.name, .finds = finds};
             }
         }
@@ -139,11 +139,11 @@ static size_t read_callers(const struct type_policy *barrier, const struct recen
     return query_callers_rank(callers, query_callers_merge(callers, count));
 }
 
-static void name_callers(struct encoder *encoder, const struct type_policy *barrier,
-                         const struct recent_demand *demanded, struct buf *text)
+static void name_callers(struct encoder *encoder, const struct type_policy *policy,
+                         const struct recent_demand *recent_demand, struct buf *text)
 {
     struct query_caller callers[CALLERS_READ];
-    size_t count = read_callers(barrier, demanded, callers);
+    size_t count = read_callers(policy, recent_demand, callers);
     for (size_t i = 0; i < count && i < CALLERS_NAMED; i++) {
         encode_record_status(encoder, buf_append_text(text, i == 0 ? "; it concerns " : ", "));
         encode_record_status(encoder, buf_append_slice(text, callers[i].name));
@@ -161,31 +161,31 @@ static const char *mode_name(enum proto_compatibility_mode mode)
 }
 
 /* BACKWARD serves every caller that STRICT serves. Any other change of the mode may cut a caller off. */
-static qvt_status advise_mode(struct buf *text, const char *cluster, const struct type_policy *barrier,
+static qvt_status advise_mode(struct buf *text, const char *cluster, const struct type_policy *policy,
                               const struct semver *asked)
 {
-    struct type_policy backward = *barrier;
-    backward.rules.mode = COMPATIBILITY_MODE_BACKWARD;
-    if (barrier->rules.mode != COMPATIBILITY_MODE_STRICT || !lets_through(&backward, asked)) {
+    struct type_policy backward_policy = *policy;
+    backward_policy.rules.mode = COMPATIBILITY_MODE_BACKWARD;
+    if (policy->rules.mode != COMPATIBILITY_MODE_STRICT || !lets_through(&backward_policy, asked)) {
         return buf_append_text(text, ". To let them get it, give the policy another mode");
     }
 
     return buf_printf(text, ". To let them get it, run %s",
-                      ADVICE_TEXT(cluster, "policy update", .arguments = {barrier->actor_type}, .flag = "--mode",
+                      ADVICE_TEXT(cluster, "policy update", .arguments = {policy->actor_type}, .flag = "--mode",
                                   .value = qvt_slice_text("backward")));
 }
 
 static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
-                           const struct recent_demand *demanded, const rollout_message *rollout,
+                           const struct recent_demand *recent_demand, const rollout_message *rollout,
                            const type_message *type)
 {
-    struct type_policy barrier = {.actor_type = qvt_slice_text(type->actor_type)};
+    struct type_policy policy = {.actor_type = qvt_slice_text(type->actor_type)};
     struct buf text = BUF_INIT;
     struct semver from;
-    (void)mirror_policy_for(mirror, barrier.actor_type, &barrier.rules);
+    (void)mirror_policy_for(mirror, policy.actor_type, &policy.rules);
     if (!semver_read(&from, qvt_slice_text(type->from_version)) ||
-        !semver_read(&barrier.target, qvt_slice_text(rollout_target(rollout, type))) || lets_through(&barrier, &from) ||
-        is_policy_unused(&barrier, demanded)) {
+        !semver_read(&policy.target, qvt_slice_text(rollout_target(rollout, type))) || lets_through(&policy, &from) ||
+        is_policy_unused(&policy, recent_demand)) {
         return;
     }
 
@@ -194,9 +194,9 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
         buf_printf(&text,
                    "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
                    "policy is %s",
-                   type->from_version, type->actor_type, rollout_target(rollout, type), mode_name(barrier.rules.mode)));
-    name_callers(encoder, &barrier, demanded, &text);
-    encode_record_status(encoder, advise_mode(&text, mirror_cluster(mirror), &barrier, &from));
+                   type->from_version, type->actor_type, rollout_target(rollout, type), mode_name(policy.rules.mode)));
+    name_callers(encoder, &policy, recent_demand, &text);
+    encode_record_status(encoder, advise_mode(&text, mirror_cluster(mirror), &policy, &from));
     encode_bytes(encoder, field, buf_slice(&text));
     buf_deinit(&text);
 }
@@ -391,10 +391,10 @@ static bool is_offered(const struct mirror *mirror, const type_message *type)
 }
 
 static void warn_of_type_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
-                               const rollout_message *rollout, size_t index, const void *demanded)
+                               const rollout_message *rollout, size_t index, const void *recent_demand)
 {
     const type_message *type = rollout->actor_types[index];
-    warn_of_policy(encoder, field, mirror, demanded, rollout, type);
+    warn_of_policy(encoder, field, mirror, recent_demand, rollout, type);
 
     if (rollout_lacks_control(rollout, type)) {
         WARN(encoder, field,
@@ -435,7 +435,7 @@ static bool asks_for_more(const rollout_message *asked, const rollout_message *r
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror, struct demand *demand,
                            const rollout_message *asked, const rollout_message *rollout)
 {
-    const struct recent_demand demanded = {mirror, demand, demand_now_us(demand)};
+    const struct recent_demand recent_demand = {mirror, demand, demand_now_us(demand)};
     const char *first = asked->actor_types[0]->actor_type;
     if (rollout == NULL && mirror_service(mirror, qvt_slice_text(first)) == NULL &&
         mirror_candidate_count(mirror, qvt_slice_text(first)) == 0) {
@@ -460,7 +460,7 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
         }
     }
 
-    warn_of_each(encoder, field, mirror, rollout, warn_of_type_start, &demanded);
+    warn_of_each(encoder, field, mirror, rollout, warn_of_type_start, &recent_demand);
     rollout_warn_of_interfaces(encoder, field, mirror, rollout);
 }
 

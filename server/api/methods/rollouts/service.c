@@ -14,7 +14,7 @@
 
 static void encode_needing_caller(struct encoder *encoder, const struct demand_caller *caller)
 {
-    const struct demand_query *query = &caller->asked->query;
+    const struct demand_query *query = &caller->asked_query->query;
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, NEEDING_CALLER_FIELD_NAME, caller->who.name);
     encode_bytes(encoder, NEEDING_CALLER_FIELD_ACTOR_TYPE, query->actor_type);

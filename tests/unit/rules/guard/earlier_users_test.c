@@ -155,37 +155,37 @@ static const struct earlier_wait_input WAITING = {.recorded = EARLIER_USERS_AWAI
 
 static void pins_end_at_the_limit_if_a_proxy_hears_it(void)
 {
-    struct earlier_wait_input question = WAITING;
-    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_AWAITED);
+    struct earlier_wait_input input = WAITING;
+    EXPECT_EQUAL(earlier_wait_decide(&input).state, EARLIER_USERS_AWAITED);
 
-    question.waited_us = question.limit_us;
-    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
-    CU_ASSERT(earlier_wait_decide(&question).holds_step);
+    input.waited_us = input.limit_us;
+    EXPECT_EQUAL(earlier_wait_decide(&input).state, EARLIER_USERS_MOVED);
+    CU_ASSERT(earlier_wait_decide(&input).holds_step);
 
-    question.has_proxies = false;
-    CU_ASSERT(earlier_wait_decide(&question).lacks_proxy);
+    input.has_proxies = false;
+    CU_ASSERT(earlier_wait_decide(&input).lacks_proxy);
 }
 
 static void the_wait_ends_with_the_old_silos_or_their_users(void)
 {
-    struct earlier_wait_input question = WAITING;
-    question.holds_pins = false;
-    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
+    struct earlier_wait_input input = WAITING;
+    input.holds_pins = false;
+    EXPECT_EQUAL(earlier_wait_decide(&input).state, EARLIER_USERS_MOVED);
 
-    question.is_used = false;
-    CU_ASSERT_FALSE(earlier_wait_decide(&question).holds_step);
+    input.is_used = false;
+    CU_ASSERT_FALSE(earlier_wait_decide(&input).holds_step);
 }
 
 static void a_fix_does_not_wait_but_a_later_outage_completes_nothing(void)
 {
-    struct earlier_wait_input question = WAITING;
+    struct earlier_wait_input input = WAITING;
     begin(500);
     (void)finding(EARLIER_PINNED);
-    question.is_fix = earlier.has_outage;
-    CU_ASSERT(earlier_wait_decide(&question).holds_step);
+    input.is_fix = earlier.has_outage;
+    CU_ASSERT(earlier_wait_decide(&input).holds_step);
 
-    question.waited_us = 0;
-    CU_ASSERT_FALSE(earlier_wait_decide(&question).holds_step);
+    input.waited_us = 0;
+    CU_ASSERT_FALSE(earlier_wait_decide(&input).holds_step);
 }
 
 SUITE_MAIN("rules/earlier_users", SUITE_CASE(refused_newcomers_make_no_finding_and_leave_the_endpoint_unseen),

@@ -12,7 +12,7 @@ enum { SILOS_MAX = 64, TYPES_MAX = 2, ROUND_S = 5, WAIT_S = 7 };
 
 /* Silo i has the incarnation i + 1, and all types. */
 static struct home_silo silos[SILOS_MAX];
-static struct home_plan_input scene;
+static struct home_plan_input input;
 static struct home_joins joins;
 static struct type {
     struct home_slot slots[HOME_SLOTS];
@@ -54,7 +54,7 @@ static double load_of(uint32_t silo)
 static double busiest(void)
 {
     double most = 0, load = 0, weight = 0;
-    for (uint32_t i = 0; i < scene.silo_count; i++) {
+    for (uint32_t i = 0; i < input.silo_count; i++) {
         most = load_of(i) / reports[i].weight > most ? load_of(i) / reports[i].weight : most;
         load += load_of(i);
         weight += reports[i].weight;
@@ -83,10 +83,10 @@ static uint32_t end_moves(struct type *type)
 static void settle(void)
 {
     int64_t due_us = INT64_MAX;
-    EXPECT_EQUAL_FATAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
+    EXPECT_EQUAL_FATAL(home_joins_update(&joins, &input, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
     for (struct type *type = types; type < types + type_count; type++) {
         do {
-            EXPECT_EQUAL_FATAL(home_plan(&scene, type->slots), QVT_OK);
+            EXPECT_EQUAL_FATAL(home_plan(&input, type->slots), QVT_OK);
         } while (end_moves(type) > 0);
     }
 }
@@ -96,7 +96,7 @@ static void run_round(void)
     static struct home_loads loads[TYPES_MAX];
     const struct entropy dice = entropy_seeded(&seed);
     struct home_load known[SILOS_MAX], *list[SILOS_MAX];
-    for (uint32_t i = 0; i < scene.silo_count; i++) {
+    for (uint32_t i = 0; i < input.silo_count; i++) {
         known[i] = (struct home_load){.is_known = !reports[i].is_missing,
                                       .weight = reports[i].weight,
                                       .measured_us = now_us - reports[i].got_slot_us,
@@ -115,10 +115,10 @@ static void run_round(void)
     for (uint32_t t = 0; t < type_count; t++) {
         loads[t].silos = list;
         loads[t].now_us = now_us;
-        EXPECT_EQUAL_FATAL(home_load_plan(&scene, &loads[t], types[t].slots), QVT_OK);
+        EXPECT_EQUAL_FATAL(home_load_plan(&input, &loads[t], types[t].slots), QVT_OK);
         (void)end_moves(&types[t]);
     }
-    for (uint32_t i = 0; i < scene.silo_count; i++) {
+    for (uint32_t i = 0; i < input.silo_count; i++) {
         reports[i].even_us = known[i].is_uneven ? reports[i].even_us : now_us;
     }
 }
@@ -137,22 +137,22 @@ static uint32_t run_for(uint32_t seconds)
 
 static void add_silo(enum home_rank rank)
 {
-    reports[scene.silo_count] = (struct report){.weight = 1, .got_slot_us = now_us, .even_us = now_us};
-    silos[scene.silo_count] = (struct home_silo){.incarnation = scene.silo_count + 1, .rank = rank};
-    scene.silo_count++;
+    reports[input.silo_count] = (struct report){.weight = 1, .got_slot_us = now_us, .even_us = now_us};
+    silos[input.silo_count] = (struct home_silo){.incarnation = input.silo_count + 1, .rank = rank};
+    input.silo_count++;
 }
 
 static void begin_with(uint32_t count, uint32_t types_of_each)
 {
     home_joins_deinit(&joins);
     memset(types, 0, sizeof types);
-    scene = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 128};
+    input = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 128};
     type_count = types_of_each;
     now_us = 1000000 * SECOND_US;
     seed = suite_seed();
     call_us = 100;
     noise = 0;
-    while (scene.silo_count < count) {
+    while (input.silo_count < count) {
         add_silo(HOME_CURRENT);
     }
     settle();
@@ -284,7 +284,7 @@ static void counting_does_not_undo_moves_for_load_unless_the_policy_says_so(void
     load_slots(0, 0, HOME_SLOTS, 0);
     home_joins_deinit(&joins);
     EXPECT_EQUAL(run_for(300), 0);
-    scene.counts_only = true;
+    input.counts_only = true;
     load_slots(0, 0, 256, 2000);
     silos[1].is_unhealthy = true;
     (void)run_for(60);
@@ -316,7 +316,7 @@ static void pins_cordons_versions_and_links_come_first(void)
     EXPECT_EQUAL(run_for(60), 0);
     begin_uneven();
     silos[1].role = HOME_KEEPS;
-    home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
+    home_links_put(&input.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
     add_silo(HOME_TARGET);
     EXPECT_COMPARE(run_for(60), >, 0);
     EXPECT_EQUAL(held_by(1), 256);
@@ -357,7 +357,7 @@ static void join(enum home_rank rank, uint32_t basis_points)
 {
     now_us += 2 * SECOND_US;
     add_silo(rank);
-    scene.shares[0] = rank == HOME_TARGET ? rollout_share(basis_points) : 0;
+    input.shares[0] = rank == HOME_TARGET ? rollout_share(basis_points) : 0;
     settle();
 }
 
@@ -376,7 +376,7 @@ static void replacing_all_silos_moves_each_slot_about_once(void)
         const bool is_new_first = way % 2 == 0;
         const enum home_rank rank = way < 2 ? HOME_CURRENT : HOME_TARGET;
         begin_with(10, 1);
-        scene.rollout = 3;
+        input.rollout = 3;
 
         for (uint32_t i = 0; i < 10; i++) {
             const uint32_t old = i * 7 % 10, share = (i + 1) * ROLLOUT_BASIS_POINTS_ALL / (is_new_first ? 10 : 9);
@@ -405,7 +405,7 @@ static void a_new_silo_waits_only_after_another_has_left(void)
     EXPECT_EQUAL(held_by(3), 256);
     leave(0);
     join(HOME_CURRENT, 0);
-    EXPECT_EQUAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
+    EXPECT_EQUAL(home_joins_update(&joins, &input, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
     EXPECT_EQUAL(held_by(4), 0);
     EXPECT_EQUAL(due_us, now_us + WAIT_S * SECOND_US);
     EXPECT_EQUAL(run_for(300), 256);

@@ -26,7 +26,7 @@ struct outcome {
 static struct {
     struct holder holder;
     struct home_silo silos[2];
-    struct home_plan_input scene;
+    struct home_plan_input input;
     struct home_slot slots[HOME_SLOTS];
     struct home_pace pace;
     int64_t now_us;
@@ -72,7 +72,7 @@ static void begin_move(uint32_t slot)
 static bool plan_once(void)
 {
     bool has_begun = false;
-    EXPECT_EQUAL_FATAL(home_pace_plan(&world.pace, &world.scene, world.slots, world.now_us), QVT_OK);
+    EXPECT_EQUAL_FATAL(home_pace_plan(&world.pace, &world.input, world.slots, world.now_us), QVT_OK);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (world.slots[i].target_term == HOME_TERM_NEW) {
             begin_move(i);
@@ -121,7 +121,7 @@ static struct outcome scale_out(struct holder holder, bool is_paced)
     world.outcome = (struct outcome){.took_us = 0};
     world.silos[0] = (struct home_silo){.incarnation = HOLDER, .awaits_proxies = holder.awaits_proxies};
     world.silos[1] = (struct home_silo){.incarnation = TARGET};
-    world.scene = (struct home_plan_input){
+    world.input = (struct home_plan_input){
         .silos = world.silos, .silo_count = 2, .moves_from = HOME_PACE_MOST, .moves_to = 1024, .is_paced = is_paced};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         world.slots[i] = (struct home_slot){.holder = HOLDER, .term = ++world.last_term};

@@ -10,14 +10,14 @@ enum { SILOS_MAX = 1100 };
 /* Silo i has the incarnation i + 1. */
 static struct home_silo silos[SILOS_MAX];
 static struct home_slot slots[HOME_SLOTS];
-static struct home_plan_input scene;
+static struct home_plan_input input;
 static uint64_t last_term;
 static size_t put_bytes; /* of the groups in all blocks that plans have changed */
 
 static struct home_silo *add_silo(enum home_rank rank)
 {
-    struct home_silo *silo = &silos[scene.silo_count++];
-    *silo = (struct home_silo){.incarnation = scene.silo_count, .role = HOME_TAKES, .rank = rank};
+    struct home_silo *silo = &silos[input.silo_count++];
+    *silo = (struct home_silo){.incarnation = input.silo_count, .role = HOME_TAKES, .rank = rank};
     return silo;
 }
 
@@ -70,7 +70,7 @@ static uint32_t plan(void)
     static struct home_slot before[HOME_SLOTS];
     uint32_t leaving[SILOS_MAX + 1] = {0}, arriving[SILOS_MAX + 1] = {0}, changed = 0;
     memcpy(before, slots, sizeof before);
-    EXPECT_EQUAL_FATAL(home_plan(&scene, slots), QVT_OK);
+    EXPECT_EQUAL_FATAL(home_plan(&input, slots), QVT_OK);
     last_term++;
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &slots[i];
@@ -81,8 +81,8 @@ static uint32_t plan(void)
             changed++;
         }
         if (slot->target != 0) {
-            EXPECT_COMPARE_FATAL(++leaving[slot->holder], <=, scene.moves_from);
-            EXPECT_COMPARE_FATAL(++arriving[slot->target], <=, scene.moves_to);
+            EXPECT_COMPARE_FATAL(++leaving[slot->holder], <=, input.moves_from);
+            EXPECT_COMPARE_FATAL(++arriving[slot->target], <=, input.moves_to);
         }
     }
     for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
@@ -116,9 +116,9 @@ static uint32_t settle(void)
 
 static void begin_with(uint32_t count)
 {
-    scene = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 100};
+    input = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 100};
     memset(slots, 0, sizeof slots);
-    while (scene.silo_count < count) {
+    while (input.silo_count < count) {
         (void)add_silo(HOME_CURRENT);
     }
     EXPECT_EQUAL(settle(), 0);
@@ -154,12 +154,13 @@ static void only_the_share_of_a_silo_moves_when_it_comes_or_goes(void)
     EXPECT_EQUAL(plan(), 0);
 }
 
-/* Real incarnations and terms are longer, and the releases put the blocks again. A watcher gets several times as much. */
+/* Real incarnations and terms are longer, and the releases put the blocks again. A watcher gets several times as
+ * much. */
 static void replacing_one_of_100_silos_changes_few_blocks(void)
 {
     for (uint32_t first = 1; first <= 100; first += 99) {
         begin_with(first);
-        while (scene.silo_count < 100) {
+        while (input.silo_count < 100) {
             (void)add_silo(HOME_CURRENT);
             (void)settle();
         }
@@ -197,7 +198,7 @@ static void pinned_and_resting_slots_do_not_move_for_balance(void)
 {
     begin_with(1);
     slots[0].is_pinned = true;
-    scene.rests[1] = true;
+    input.rests[1] = true;
     (void)add_silo(HOME_CURRENT);
     EXPECT_EQUAL(settle(), 511);
     EXPECT_EQUAL(slots[0].holder, 1);
@@ -212,15 +213,15 @@ static void no_move_takes_a_barred_link(void)
 {
     begin_with(2);
     (void)add_silo(HOME_CURRENT);
-    home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
+    home_links_put(&input.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
     EXPECT_EQUAL(plan(), 0);
     silos[0].role = HOME_LEAVES;
     EXPECT_EQUAL(settle(), 512);
     EXPECT_EQUAL(held_by(2), HOME_SLOTS);
-    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNSPECIFIED});
+    home_links_put(&input.links, (struct home_link){2, 3, MOVE_FAILURE_UNSPECIFIED});
     EXPECT_EQUAL(settle(), 512);
     EXPECT_EQUAL(held_by(3), 512);
-    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_NO_PROGRESS});
+    home_links_put(&input.links, (struct home_link){2, 3, MOVE_FAILURE_NO_PROGRESS});
     silos[1].role = HOME_GONE;
     EXPECT_EQUAL(plan(), 512);
     EXPECT_EQUAL(held_by(3), HOME_SLOTS);
@@ -231,8 +232,8 @@ static void moves_over_a_barred_link_count_for_their_holder(void)
     begin_with(2);
     (void)add_silo(HOME_CURRENT);
     EXPECT_COMPARE(plan(), >, 0);
-    home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
-    home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNREACHABLE});
+    home_links_put(&input.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
+    home_links_put(&input.links, (struct home_link){2, 3, MOVE_FAILURE_UNREACHABLE});
     EXPECT_EQUAL(plan(), 0);
 }
 
@@ -240,27 +241,27 @@ static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
 {
     begin_with(2);
     slots[0].failure = MOVE_FAILURE_SAVE_FAILED;
-    slots[0].is_from_storage = scene.rests[0] = true;
+    slots[0].is_from_storage = input.rests[0] = true;
     EXPECT_EQUAL(plan(), 0);
-    scene.rests[0] = false;
-    EXPECT_EQUAL(home_plan(&scene, slots), QVT_OK);
+    input.rests[0] = false;
+    EXPECT_EQUAL(home_plan(&input, slots), QVT_OK);
     CU_ASSERT(home_slot_equal(&slots[0], &slots[1]));
 }
 
 static void slots_follow_a_rollout_and_its_rollback(void)
 {
     begin_with(3);
-    scene.rollout = 7;
-    scene.shares[0] = rollout_share(2500);
+    input.rollout = 7;
+    input.shares[0] = rollout_share(2500);
     EXPECT_EQUAL(plan(), 0);
     struct home_silo *newer = add_silo(HOME_TARGET);
     EXPECT_COMPARE(settle(), >=, 256);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         EXPECT_EQUAL((slots[i].holder == 4), rollout_takes(7, 2500, i));
-        EXPECT_EQUAL(home_plan_allows(&scene, slots, i, &silos[0], newer), rollout_takes(7, 2500, i));
+        EXPECT_EQUAL(home_plan_allows(&input, slots, i, &silos[0], newer), rollout_takes(7, 2500, i));
     }
     newer->rank = HOME_ROLLED_BACK;
-    scene.shares[0] = 0;
+    input.shares[0] = 0;
     EXPECT_EQUAL(settle(), 256);
     EXPECT_EQUAL(held_by(4), 0);
 }
@@ -271,14 +272,14 @@ static void each_build_with_a_share_holds_that_many_slots(void)
     (void)add_silo(HOME_TARGET + 1);
     (void)add_silo(HOME_TARGET + 2);
     (void)add_silo(HOME_OTHER);
-    scene.shares[1] = 100;
-    scene.shares[2] = 300;
+    input.shares[1] = 100;
+    input.shares[2] = 300;
     (void)settle();
     EXPECT_EQUAL(held_by(3), 100);
     EXPECT_EQUAL(held_by(4), 300);
     EXPECT_EQUAL(held_by(5), 0);
-    scene.shares[1] = 300;
-    scene.shares[2] = 100;
+    input.shares[1] = 300;
+    input.shares[2] = 100;
     EXPECT_EQUAL(settle(), 200);
     EXPECT_EQUAL(held_by(3), 300);
     EXPECT_EQUAL(held_by(4), 100);
@@ -319,7 +320,7 @@ static void another_version_takes_slots_only_if_it_reads_their_states(void)
 
 static void change_something(const struct entropy *dice, bool has_schemas)
 {
-    struct home_silo *silo = &silos[entropy_u64(dice) % scene.silo_count];
+    struct home_silo *silo = &silos[entropy_u64(dice) % input.silo_count];
     uint32_t roll = (uint32_t)entropy_u64(dice);
     switch (entropy_u64(dice) % 4) {
     case 0:
@@ -328,16 +329,16 @@ static void change_something(const struct entropy *dice, bool has_schemas)
         silo->schema = state_schema_make(1 + roll % 3, 1 + roll % 3, 1 + roll % 5);
         break;
     case 1: silo->role = silo->role >= HOME_ENDED ? HOME_GONE : (enum home_role)(roll % (HOME_GONE + 1)); break;
-    case 2: scene.shares[0] = roll % (HOME_SLOTS + 1); break;
+    case 2: input.shares[0] = roll % (HOME_SLOTS + 1); break;
     default: (void)release_every(1 + roll % 3); break;
     }
 }
 
 static void check_even(void)
 {
-    for (uint32_t a = 1; a <= scene.silo_count; a++) {
+    for (uint32_t a = 1; a <= input.silo_count; a++) {
         CU_ASSERT(role_of(a) < HOME_LEAVES || held_by(a) == 0);
-        for (uint32_t b = 1; role_of(a) == HOME_TAKES && b <= scene.silo_count; b++) {
+        for (uint32_t b = 1; role_of(a) == HOME_TAKES && b <= input.silo_count; b++) {
             CU_ASSERT(role_of(b) != HOME_TAKES || silos[a - 1].rank != silos[b - 1].rank ||
                       held_by(a) <= held_by(b) + 1);
         }
@@ -356,7 +357,7 @@ static void random_stories_are_safe_and_come_to_an_even_end(void)
             (void)plan();
         }
 
-        for (uint32_t i = 0; i < scene.silo_count; i++) {
+        for (uint32_t i = 0; i < input.silo_count; i++) {
             silos[i].role = silos[i].role == HOME_ENDED ? HOME_GONE : silos[i].role;
         }
         (void)add_silo(HOME_OTHER);

@@ -30,13 +30,13 @@ static void given_rollout(struct given *given)
 /* What the request gets, under the mode MAJOR if it names none. */
 static const char *ask(struct given *given, struct placement_request request)
 {
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR};
     request.actor_type = qvt_slice_text("Order");
-    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given->state, NULL), QVT_OK);
-    const char *answer = scene_ask(&given->scene, &asked.query);
+    EXPECT_EQUAL_FATAL(placement_request_read(&parsed_query, &request, &rules, &given->state, NULL), QVT_OK);
+    const char *answer = scene_ask(&given->scene, &parsed_query.query);
     given->other_version =
-        placement_is_other_version(&asked.query, given->scene.silo, given->scene.order, given->scene.chosen);
+        placement_is_other_version(&parsed_query.query, given->scene.silo, given->scene.order, given->scene.chosen);
     return answer;
 }
 
@@ -178,16 +178,16 @@ static void a_rollout_opens_the_prereleases_of_its_target(void)
 static void an_open_rollout_overrides_the_ramp_of_the_policy(void)
 {
     struct given given;
-    struct parsed_query asked;
+    struct parsed_query parsed_query;
     const struct placement_request request = {.actor_type = qvt_slice_text("Order")};
     const struct placement_rules rules = {.ramp_target = qvt_slice_text("3.0.0-rc.1"), .ramp_basis_points = 100};
     given_rollout(&given);
-    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
-    CU_ASSERT_PTR_EQUAL(asked.query.ramp_target, &given.target);
+    EXPECT_EQUAL_FATAL(placement_request_read(&parsed_query, &request, &rules, &given.state, NULL), QVT_OK);
+    CU_ASSERT_PTR_EQUAL(parsed_query.query.ramp_target, &given.target);
 
     given.state.target = NULL;
-    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
-    EXPECT_EQUAL(asked.query.ramp_target->part[0], 3);
+    EXPECT_EQUAL_FATAL(placement_request_read(&parsed_query, &request, &rules, &given.state, NULL), QVT_OK);
+    EXPECT_EQUAL(parsed_query.query.ramp_target->part[0], 3);
 }
 
 static void silos_that_cannot_read_the_state_floor_are_ruled_out(void)

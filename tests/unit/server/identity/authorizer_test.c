@@ -81,9 +81,9 @@ static qvt_status identify(struct authorizer *authorizer, const char *authorizat
                            uint64_t *caller)
 {
     const qvt_rpc_peer_names names = {.common_name = certificate == NULL ? "" : certificate};
-    const struct presented_credentials shown = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
+    const struct presented_credentials credentials = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
     error.reason = NULL;
-    return authorizer_identify(authorizer, METHOD(GET_SILO), &shown, caller, &error);
+    return authorizer_identify(authorizer, METHOD(GET_SILO), &credentials, caller, &error);
 }
 
 static void refused_for(struct authorizer *authorizer, const char *authorization, const char *certificate,
@@ -149,12 +149,12 @@ static void every_name_of_a_certificate_counts(void)
     use(authorizer, "x reader clusters=* certificate=x.example\ny reader clusters=* certificate=spiffe://y token=$",
         &made);
     qvt_rpc_peer_names names = {"nobody", DNS, 2, NULL, 0};
-    const struct presented_credentials shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
-    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
+    const struct presented_credentials credentials = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
+    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &credentials, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
     names.uris = URIS;
     names.uri_count = 2;
-    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
+    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &credentials, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "y");
     authorizer_free(authorizer);
 }
@@ -340,19 +340,19 @@ static void recognizing_a_caller_counts_and_logs_no_failure(void)
     struct made made = make_token();
     const qvt_rpc_peer_names nobody = {.common_name = ""};
     const qvt_rpc_peer_names known = {.common_name = "x.example"};
-    struct presented_credentials shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
+    struct presented_credentials credentials = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
     use(authorizer, "x admin clusters=* token=$\ny reader clusters=a certificate=x.example", &made);
 
-    EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "x");
-    shown.authorization = qvt_slice_text("Bearer nonsense");
+    EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &credentials)), "x");
+    credentials.authorization = qvt_slice_text("Bearer nonsense");
     for (int i = 0; i < 3; i++) {
-        EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
+        EXPECT_EQUAL(authorizer_recognize(authorizer, &credentials), 0);
     }
 
-    shown.authorization = qvt_slice_make(NULL, 0);
-    EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
-    shown.names = &known;
-    EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "y");
+    credentials.authorization = qvt_slice_make(NULL, 0);
+    EXPECT_EQUAL(authorizer_recognize(authorizer, &credentials), 0);
+    credentials.names = &known;
+    EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &credentials)), "y");
 
     EXPECT_EQUAL(line_count, 0);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");

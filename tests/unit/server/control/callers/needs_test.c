@@ -23,11 +23,11 @@ static struct build_need need_of(const char *silo_id, const char *doubt)
 {
     const struct mirror_silo *silo = scene_silo(&asking.scene, silo_id);
     const struct mirror_service *service = build_service(mirror_silo_build(asking.scene.mirror, silo));
-    const struct needs_input scene = {asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand), doubt};
+    const struct needs_input input = {asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand), doubt};
 
     struct needs needs;
     needs_init(&needs);
-    needs_begin(&needs, &scene);
+    needs_begin(&needs, &input);
     const struct build_need need = needs_of_build(&needs, service, 0, mirror_silo_build_key(silo));
     needs_deinit(&needs);
     return need;
