@@ -1,3 +1,13 @@
+/* The example's actor type, Counter. libqvt calls the four functions of counter_type, at the end of the file:
+ * 1. restore_counter starts an actor. It takes the state that the previous silo has packed, or else reads it from
+ *    storage.
+ * 2. handle_message counts a message or sets a reminder. It writes the new state to storage before it answers the
+ *    caller. It also handles the timers, which fire the reminder and retire an idle counter.
+ * 3. save_counter writes the state, and packs it for the next silo.
+ * 4. end_counter frees the counter.
+ *
+ * If a write fails, the counter keeps its old state, and the caller gets the answer "again". A reminder whose write
+ * fails is tried again after RETRY_MS. */
 #include "counter.h"
 
 #include <inttypes.h>

@@ -1,3 +1,12 @@
+/* Tracks Docker's containers for the agent, and decides which of them need a silo and which have crashed.
+ *
+ * containers_apply_event records each start, signal and end. An end is a crash if the exit code is not 0, and no
+ * signal from Docker explains it. containers_apply_listing records one entry of a list. containers_end_list then
+ * compares the whole list with what the events have said. The agent reads the results through container_needs_silo
+ * and container_take_end.
+ *
+ * If an event is lost, the lists correct the container's state after CONTAINER_LAG_MS. An end that is found in this
+ * way counts as a stop. If the table is full, further containers are ignored, and was_full is set. */
 #include "qvtctl/agent/containers.h"
 
 #include <signal.h>

@@ -1,3 +1,12 @@
+/* Connects a command of qvtctl to the trackers.
+ *
+ * session_open reads the TLS files and the token, and makes one channel for each endpoint. session_call hands a
+ * request to failover.c, which chooses the tracker. Answers are decoded into the session's arena, so they stay valid
+ * until session_close.
+ *
+ * If the session cannot be opened, session_open prints the error, and returns the exit code. If no tracker answers,
+ * a call fails with UNAVAILABLE or DEADLINE_EXCEEDED. A session with is_patient first prints a warning, and tries
+ * again for SESSION_PATIENCE_S. */
 #include "qvtctl/cli/session.h"
 
 #include <stdio.h>

@@ -1,3 +1,11 @@
+/* Writes the texts with which `qvtctl release` reports that a build has become current.
+ *
+ * The numbers come from the last rollout record that the release has read. success_describe says how many users the
+ * build has served. If no user was counted, it gives the number of calls. If there is no evidence at all, it says
+ * why. success_describe_failures names the endpoints that failed for some users, or else counts the failed calls. It
+ * also counts the crashes.
+ *
+ * Nothing here can fail. A text that exceeds SUCCESS_TEXT_MAX is cut. */
 #include "qvtctl/release/success.h"
 
 #include <inttypes.h>

@@ -1,3 +1,10 @@
+/* Makes the cache's copies of silos, and the lists of versions that they share.
+ *
+ * cached_silo_new copies a silo and its texts into one block. It looks for the silo's versions in the pool, which is
+ * a hash table. Only a list that is new to the pool is copied and parsed. Silos and lists count their references, so
+ * the thread that drops the last one frees them.
+ *
+ * The only failure is NO_MEMORY. A version that cannot be parsed stays in its list, and is marked in is_parsed. */
 #include "client/lib/cache/cached_silo.h"
 
 #include <stdlib.h>

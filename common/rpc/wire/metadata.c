@@ -1,3 +1,11 @@
+/* Stores the metadata of a gRPC call, and checks the metadata that an application wants to send.
+ *
+ * A list copies all names and values into one buffer, and its entries point into that buffer. If a name ends in
+ * "-bin", its header on the wire has values in base64, with commas between them. Each of those values is decoded,
+ * and becomes an entry of its own.
+ *
+ * A value that is not valid base64 is left out. Adding an entry fails only with NO_MEMORY. qvt_rpc_metadata_check
+ * refuses reserved names, and characters that gRPC does not allow. */
 #include "rpc/wire/metadata.h"
 
 #include <stdlib.h>

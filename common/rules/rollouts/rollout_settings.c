@@ -1,3 +1,12 @@
+/* Merges the settings of a rollout from their four sources, and tells a policy's own settings from inherited ones.
+ *
+ * For each key, rollout_settings_resolve takes the first source that sets it. Protobuf cannot tell false or 0 from a
+ * missing value, so a source lists the keys with such a value in zero_keys. Such a key gets the built-in value.
+ *
+ * rollout_settings_inherited picks the values that came from the cluster's default. rollout_settings_own does the
+ * opposite for a policy: it leaves out the values that equal the inherited ones.
+ *
+ * Nothing here allocates or fails, and nothing checks whether a value is valid. */
 #include "rules/rollouts/rollout_settings.h"
 
 #include <string.h>

@@ -1,3 +1,12 @@
+/* Sends commands to HAProxy over its Unix socket, and reads the answers.
+ *
+ * haproxy_open connects, switches to HAProxy's interactive mode, and checks that the socket has the level "admin".
+ * In that mode the connection stays open, and each answer ends with a prompt. haproxy_ask sends one command, and
+ * reads up to the prompt. The functions at the end of the file parse answers.
+ *
+ * A command fails with DEADLINE_EXCEEDED after the socket's timeout. The next command then first reads the answer
+ * that is still due. A lost connection gives UNAVAILABLE, and a missing right gives PERMISSION_DENIED. An unexpected
+ * answer gives FAILED_PRECONDITION. If memory runs out, the program ends. */
 #include "qvtctl/proxy/haproxy/socket.h"
 
 #include <errno.h>

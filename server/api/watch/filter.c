@@ -1,3 +1,12 @@
+/* Makes the filters of watches, and decides which records a watcher gets.
+ *
+ * watch_filter_get copies the names from a request, checks them and sorts them. If an equal filter exists, the
+ * watcher shares that one. watch_filter_report then says for each record whether the watcher gets a put, a delete or
+ * nothing. A filter without names matches all records. But the kinds of records that serve upgrades go only to
+ * watchers that ask for them.
+ *
+ * Only watch_filter_get can fail: if a name is invalid, if other large filters already take ROOM_BYTES, or if memory
+ * runs out. */
 #include "server/api/watch/filter.h"
 
 #include <stdlib.h>

@@ -1,3 +1,14 @@
+/* Keeps the table of failing silos, from the counts of calls in silo_calls.h.
+ *
+ * Every JUDGE_EVERY_US, failing_silos_turn builds the table anew. A silo enters it if it has served no call for
+ * FAILING_UNSERVED_US, and its calls have kept failing while its peers served theirs. A silo is not judged if it is
+ * not expected to answer, or if its peers have too few good calls. A report with a good call removes the silo from
+ * the table at once.
+ *
+ * failing_silos_find_unreached covers the case in which no peer works either: callers get no answer from any silo of
+ * a build.
+ *
+ * If memory runs out, a silo is left out until the next turn. */
 #include "server/control/guard/failing_silos.h"
 
 #include <stdlib.h>

@@ -1,3 +1,12 @@
+/* The control loop for the state records of actor types.
+ *
+ * A turn is due when the silos' offers have changed, or when a wait has ended. It looks at each type twice:
+ * 1. look_at_shares submits a command if the recorded shares are out of date, or if the record has expired.
+ * 2. look_at_current checks whether a silo offers the current version. If none does, the type is an "orphan". After
+ *    ACTOR_TYPES_ORPHANED_US, a command makes another version current, if there is a suitable one.
+ *
+ * Only one command runs at a time, and another turn follows it. If the command fails, that turn comes after
+ * RETRY_US. The loop submits nothing while silos may still have to register again after a loss of the store. */
 #include "server/control/rollouts/actor_type.h"
 
 #include <stdlib.h>

@@ -1,3 +1,11 @@
+/* Lists the pairs of services that overlap in an actor type, and judges whether a pair looks like a mistake.
+ *
+ * In each pair, the older service is the "original". mirror_visit_overlaps first pairs each service with the oldest
+ * one that offers the same version. It then pairs services with different versions. An overlap is "evident" if the
+ * versions are equal, or if the later name looks mistyped. It is also evident if the later service can take the
+ * original's callers, and one of the two has all types of the other.
+ *
+ * The only failure is NO_MEMORY. mirror_find_original then finds no service. */
 #include "server/mirror/rollouts/overlaps.h"
 
 #include <stdlib.h>
@@ -79,9 +87,9 @@ static bool takes_callers(const struct mirror *mirror, const struct service_over
                                                    .build = set_build(mirror, later->set),
                                                    .status = SILO_STATUS_ACTIVE}};
     const struct placement_request request = {.actor_type = overlap->actor_type, .version = overlap->original.version};
-    struct parsed_query asked;
-    return placement_request_read(&asked, &request, &offers.rules, NULL, NULL) == QVT_OK &&
-           type_offer_serves(&offers, &offer, &asked.query);
+    struct parsed_query parsed_query;
+    return placement_request_read(&parsed_query, &request, &offers.rules, NULL, NULL) == QVT_OK &&
+           type_offer_serves(&offers, &offer, &parsed_query.query);
 }
 
 bool overlap_has_like_types(const struct mirror *mirror, const struct service_overlap *overlap)

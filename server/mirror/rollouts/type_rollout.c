@@ -1,3 +1,11 @@
+/* Answers questions about rollouts of actor types from the mirror: which silos and versions a rollout brings, which
+ * version ran before it, and which version becomes current if nobody offers the current one.
+ *
+ * The mirror's index groups silos with the same versions into sets. So most functions go through the sets, and let
+ * one living silo stand for each. They skip the sets that do not follow the type's state. The last two functions
+ * read the records of rollouts and policies instead.
+ *
+ * Nothing here changes the mirror or fails. A search that finds nothing returns NULL or an empty slice. */
 #include "server/mirror/rollouts/type_rollout.h"
 
 #include "quark/version/v1/policy.pb-c.h"

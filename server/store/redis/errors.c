@@ -1,3 +1,13 @@
+/* Turns an error reply of Redis into a short text for callers, and a line in the log.
+ *
+ * 1. redis_error_read removes what Redis has echoed of the command, because that may hold the password. It finds the
+ *    name of the refused command, even inside a script.
+ * 2. redis_error_describe looks the error up in MEANINGS. Callers get only that fixed text, and never Redis's own
+ *    words.
+ * 3. redis_error_log_write logs those words, and limits how often a repeated error gets a line.
+ *
+ * The tracker handles some errors itself, such as NOSCRIPT and MOVED. Those get no text, and are logged only at the
+ * level debug. For an unknown error, the text refers to the log. */
 #include "server/store/redis/errors.h"
 
 #include <stdio.h>

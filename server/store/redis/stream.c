@@ -1,3 +1,11 @@
+/* Moves bytes to and from Redis on a libuv socket, and encrypts them if the connection uses TLS.
+ *
+ * redis_stream_connect begins to connect. The owner gets on_open after the connection and any TLS handshake have
+ * succeeded. It then appends commands to `out`, and calls redis_stream_flush. Only one write runs at a time, and
+ * later bytes wait until it has ended. Received bytes go to on_bytes.
+ *
+ * If connecting, reading or TLS fails, the owner gets on_lost with the reason. A failed write shows itself as a
+ * failed read. This file does not reconnect: the owner closes the stream, and gets on_closed when it is freed. */
 #include "server/store/redis/stream.h"
 
 #include <stdlib.h>
