@@ -100,4 +100,140 @@ cmake --build "$work/consumer/build" >"$work/cmake.log" || fail "the CMake packa
 "$work/consumer/build/client"
 "$work/consumer/build/server"
 "$work/consumer/build/whole_server"
+
+# ---- qvt_silo(... STATIC)
+
+silos=$work/silos
+mkdir -p "$silos"/{early,late}
+# main.c prints the declared actor types. With an argument, it also prints them after it has loaded that plug-in.
+cp "$(dirname "$0")/../integration/actor_types/main.c" "$silos"
+for type in Order Stock Plugin; do
+    printf '#include <qvt/qvt.h>\nQVT_ACTOR_TYPE(%sActor);\n' $type >"$silos/${type,,}.c"
+done
+echo 'int nothing;' >"$silos/nothing.c"
+cat >"$silos/CMakeLists.txt" <<'CMAKE'
+cmake_minimum_required(VERSION 3.25)
+project(silos C)
+find_package(qvt REQUIRED)
+include(case.cmake)
+CMAKE
+
+# Configures the project with the CMake code on stdin. cmake.log gets the output, without CMake's line breaks.
+configure_silos() {
+    cat >"$silos/case.cmake"
+    cmake -G Ninja -S "$silos" -B "$silos/build" -DCMAKE_PREFIX_PATH="$work/usr" 2>&1 | tr -s ' \n' ' ' >"$work/cmake.log"
+}
+
+# expect_types NAMES COMMAND...: the second line of the output, or else the only line, has exactly these actor types.
+expect_types() {
+    local types
+    types=$(cd "$silos/build" && "${@:2}" | sed -n 1,2p | tail -n 1 | sed 's/=[^ ]*//g') || fail "${*:2} fails"
+    [ "$types" = "$1 " ] || fail "${*:2} has the actor types \"$types\", and not $1"
+}
+
+# has_entry FILE TEXT: the dynamic section of a built file has the text.
+has_entry() {
+    local entries
+    entries=$(readelf -d "$silos/build/$1") || fail "readelf cannot read $1"
+    [[ $entries = *"$2"* ]]
+}
+
+configure_silos <<'CMAKE' || fail "STATIC does not configure: $(cat "$work/cmake.log")"
+add_library(stock STATIC stock.c)
+foreach(name IN ITEMS ordinary first last exporting)
+    add_executable(${name} main.c order.c)
+endforeach()
+qvt_silo(ordinary VERSION 1 NAME shop ARCHIVES stock)
+qvt_silo(first STATIC VERSION 1 NAME shop ARCHIVES stock)
+qvt_silo(last VERSION 1 NAME shop ARCHIVES stock STATIC)
+target_link_libraries(last PRIVATE qvt::qvt_static)
+qvt_silo(exporting VERSION 1 STATIC)
+set_target_properties(exporting PROPERTIES ENABLE_EXPORTS ON)
+
+add_library(ordinary_module MODULE plugin.c)
+qvt_silo(ordinary_module VERSION 1)
+add_library(module MODULE plugin.c)
+qvt_silo(module VERSION 1 STATIC)
+add_library(shared SHARED nothing.c)
+qvt_silo(shared VERSION 1 NAME shop STATIC ARCHIVES stock)
+add_library(part OBJECT plugin.c)
+qvt_silo(part VERSION 1 STATIC)
+add_library(outer MODULE nothing.c)
+target_link_libraries(outer PRIVATE part)
+CMAKE
+! grep Warning "$work/cmake.log" || fail "CMake warns of correct silos"
+cmake --build "$silos/build" >"$work/cmake.log" || fail "STATIC does not link: $(cat "$work/cmake.log")"
+
+has_entry ordinary libqvt.so || fail "a silo without STATIC does not link libqvt.so"
+! has_entry libordinary_module.so NODELETE || fail "a plug-in without STATIC cannot be unloaded"
+for file in first last lib{module,shared,outer}.so; do
+    ! has_entry "$file" libqvt.so || fail "$file needs libqvt.so in spite of STATIC"
+done
+for file in lib{module,shared,outer}.so; do
+    has_entry "$file" NODELETE || fail "$file contains libqvt.a, but can be unloaded"
+done
+
+expect_types "OrderActor StockActor" ./ordinary
+# The manual states this limit: a static program sees the types of a plug-in only if it exports its symbols.
+expect_types "OrderActor StockActor" ./first ./libordinary_module.so
+expect_types "OrderActor PluginActor" ./exporting ./libordinary_module.so
+
+mkdir "$work/hidden"
+mv "$libdir"/libqvt.so* "$work/hidden"
+expect_types "OrderActor StockActor" ./first
+expect_types "OrderActor StockActor" ./last
+expect_types "OrderActor PluginActor" ./exporting ./libmodule.so
+mv "$work/hidden"/* "$libdir"
+
+# Without STATIC, each silo that also links the archive gets one warning.
+cat >"$silos/early/CMakeLists.txt" <<'CMAKE'
+add_executable(by_later_folder ../main.c)
+qvt_silo(by_later_folder VERSION 1)
+target_link_libraries(by_later_folder PRIVATE late)
+CMAKE
+cat >"$silos/late/CMakeLists.txt" <<'CMAKE'
+add_library(late INTERFACE)
+target_link_libraries(late INTERFACE $<LINK_ONLY:$<BUILD_INTERFACE:qvt::qvt_static>>)
+CMAKE
+configure_silos <<'CMAKE' || fail "a silo that also links qvt::qvt_static does not configure: $(cat "$work/cmake.log")"
+foreach(name IN ITEMS before after by_alias by_library)
+    add_executable(${name} main.c)
+endforeach()
+target_link_libraries(before PRIVATE qvt::qvt_static)
+foreach(name IN ITEMS before after by_alias by_library)
+    qvt_silo(${name} VERSION 1)
+endforeach()
+target_link_libraries(after qvt::qvt_static)
+add_library(alias ALIAS qvt::qvt_static)
+target_link_libraries(by_alias PRIVATE alias)
+
+# Static libraries may link each other.
+add_library(inner STATIC nothing.c)
+add_library(outer STATIC nothing.c)
+target_link_libraries(inner PRIVATE outer qvt::qvt_static)
+target_link_libraries(outer PRIVATE inner)
+target_link_libraries(by_library PRIVATE outer)
+add_subdirectory(early)
+add_subdirectory(late)
+CMAKE
+warned=$(sed 's/add STATIC to qvt_silo(/\n/g' "$work/cmake.log" | sed 1d | cut -d ' ' -f 1 | LC_ALL=C sort | xargs)
+[ "$warned" = "after before by_alias by_later_folder by_library" ] || fail "CMake warns of these silos: $warned"
+
+# expect_refusal MESSAGE CODE: the CMake code gives a silo with STATIC a second libqvt, so that it cannot be built.
+expect_refusal() {
+    if configure_silos <<<"add_executable(shop main.c)"$'\n'"qvt_silo(shop VERSION 1 STATIC)"$'\n'"$2"; then
+        ! cmake --build "$silos/build" 2>&1 | tr -s ' \n' ' ' >"$work/cmake.log" || fail "STATIC accepts $2"
+    fi
+    grep -qF "$1" "$work/cmake.log" || fail "STATIC does not say \"$1\": $(cat "$work/cmake.log")"
+}
+
+expect_refusal "shop also links qvt::qvt," 'target_link_libraries(shop PRIVATE qvt::qvt)'
+expect_refusal "shop still needs libqvt.so" 'target_link_libraries(shop PRIVATE $<$<PLATFORM_ID:Linux>:qvt::qvt>)'
+for kinds in "STATIC:" "SHARED:" "SHARED:STATIC"; do
+    expect_refusal "the library stock brings a second copy" "
+        add_library(stock ${kinds%:*} stock.c)
+        qvt_silo(stock VERSION 1 ${kinds#*:})
+        target_link_libraries(shop PRIVATE stock)"
+done
+
 echo "products: complete"

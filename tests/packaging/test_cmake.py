@@ -28,10 +28,23 @@ int main(void)
     who.silo_id = "orders-1", who.address = "10.0.0.5", who.port = 11111;
     life.silo = &who;
     if (qvt_silo_start(&silo, &life, &error) != QVT_OK) return fprintf(stderr, "%s\\n", error.message), 1;
+    const char *types[] = {"OrderActor", "StockActor"};
+    for (int i = 0; i < 2; i++) {
+        qvt_find_request find = QVT_FIND_REQUEST_INIT;
+        qvt_find_result *found;
+        find.actor_type = types[i];
+        if (qvt_client_find(&found, qvt_silo_client(silo), &find, NULL) != QVT_OK) continue;
+        if (qvt_find_result_count(found) == 1) printf("registered %s\\n", types[i]);
+        qvt_find_result_free(found);
+    }
     qvt_silo_free(silo);
-    puts("registered");
     return 0;
 }
+"""
+
+STOCK = """#include "qvt/qvt.h"
+
+QVT_ACTOR_TYPE(StockActor);
 """
 
 # qvt_silo() stands between two calls of target_link_libraries, because CMake refuses to mix their two forms.
@@ -51,6 +64,9 @@ target_link_libraries(shop {keyword} m)
 add_executable(archive silo.c)
 target_compile_definitions(archive PRIVATE QVT_ASSEMBLY_VERSION="2.1.0")
 target_link_libraries(archive {keyword} qvt::qvt_static)
+add_library(stock STATIC stock.c)
+add_executable(static silo.c)
+qvt_silo(static VERSION 2.1.0 ARCHIVES stock STATIC)
 install(TARGETS shop)
 enable_testing()
 add_test(NAME shop COMMAND shop)
@@ -104,6 +120,7 @@ class Projects(unittest.TestCase):
         """A project that makes a silo; `how` is the CMake code that brings qvt."""
         folder = Path(tempfile.mkdtemp(dir=self.work))
         (folder / "silo.c").write_text(SILO)
+        (folder / "stock.c").write_text(STOCK)
         (folder / "CMakeLists.txt").write_text(SHOP.format(how=how, keyword=keyword))
         return folder
 
@@ -119,7 +136,11 @@ class Projects(unittest.TestCase):
     def check_shop(self, build, program, config=()):
         """The silo runs. The project around qvt has its own test, its own installed file, and no program of qvt."""
         for name in ("shop", "archive"):
-            self.assertEqual("registered\n", run(build / program / name, env=self.environment))
+            self.assertEqual("registered OrderActor\n", run(build / program / name, env=self.environment))
+        static = build / program / "static"
+        self.assertEqual("registered OrderActor\nregistered StockActor\n", run(static, env=self.environment))
+        self.assertNotIn("libqvt.so", run("readelf", "-d", static))
+        self.assertIn("libqvt.so", run("readelf", "-d", build / program / "shop"))
         self.assertIn("Total Tests: 1\n", run("ctest", "-N", "--test-dir", build))
         prefix = Path(tempfile.mkdtemp(dir=self.work))
         run("cmake", "--install", build, "--prefix", prefix, *config)
@@ -139,6 +160,25 @@ class CMake(Projects):
         config = ["--config", "Release"]
         build = self.build(shop, "Ninja Multi-Config", config=config)
         self.check_shop(build, "Release", config)
+
+    def test_a_second_libqvt_is_reported_under_its_alias_and_its_real_name(self):
+        """products.sh has the other cases, with an installed qvt."""
+
+        def configure(link):
+            shop = self.shop(f'add_subdirectory("{self.source}" qvt)', "PRIVATE")
+            with open(shop / "CMakeLists.txt", "a") as file:
+                file.write(link + "\n")
+            done = subprocess.run(["cmake", "-G", "Ninja", "-S", shop, "-B", shop / "build"], capture_output=True, text=True)
+            return done.returncode, " ".join(done.stderr.split())
+
+        self.assertEqual((0, ""), configure(""))
+        for name in ("qvt::qvt_static", "qvt_static"):
+            code, said = configure(f"target_link_libraries(shop PRIVATE {name})")
+            self.assertEqual((0, 1), (code, said.count("add STATIC to qvt_silo(shop ...)")), said)
+        for name in ("qvt::qvt", "qvt_shared"):
+            code, said = configure(f"target_link_libraries(static PRIVATE {name})")
+            self.assertNotEqual(0, code)
+            self.assertIn("static also links qvt::qvt,", said)
 
     def test_installed_with_a_prefix_given_late(self):
         build = self.build(self.source, "Unix Makefiles", "-DQVT_PROGRAMS=OFF")

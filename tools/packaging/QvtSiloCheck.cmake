@@ -1,5 +1,17 @@
 cmake_minimum_required(VERSION 3.24)
 
+# qvt_silo cannot see every link to libqvt.so while CMake configures: -lqvt, for example, or a link with a condition.
+if(IS_STATIC AND READELF)
+    execute_process(COMMAND "${READELF}" -d "${PRODUCT}" OUTPUT_VARIABLE dynamic_section ERROR_QUIET)
+    if(dynamic_section MATCHES "\\[libqvt\\.so\\.[0-9]+\\]")
+        message(FATAL_ERROR "qvt_silo(${TARGET} STATIC): ${TARGET} still needs libqvt.so. "
+            "Remove the link to it, or remove STATIC.")
+    endif()
+endif()
+if(ARCHIVES STREQUAL "")
+    return()
+endif()
+
 # Fails when an actor type declared in one of ARCHIVES (separated by |) is not in PRODUCT. nm knows the bitcode of clang; of
 # objects that gcc made for LTO it asks the linker's plugin, which tells of no static symbols, and readelf does not.
 function(declared file out)
