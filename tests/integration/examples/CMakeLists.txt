@@ -29,6 +29,9 @@ if(TARGET hello_silo)
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_caller.py"
         LABELS integration slow)
+    qvt_script_test(integration_examples_event_loop
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_event_loop.py"
+        LABELS integration)
     qvt_script_test(integration_examples_unheard_stop
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_unheard_stop.py"
         LABELS integration slow)

@@ -1,0 +1,12 @@
+# In qvt's own tree the example links the library that is being built; copied elsewhere, an installed one.
+if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+    cmake_minimum_required(VERSION 3.24)
+    project(event_loop LANGUAGES C)
+    find_package(qvt REQUIRED)
+    add_executable(silo silo.c)
+    qvt_silo(silo VERSION 1.0.0)
+elseif(TARGET qvt_shared)
+    qvt_program(event_loop_silo SOURCES silo.c LINK qvt_shared)
+    target_include_directories(event_loop_silo PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
+    target_compile_definitions(event_loop_silo PRIVATE QVT_ASSEMBLY_VERSION="1.0.0")
+endif()
