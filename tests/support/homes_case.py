@@ -10,6 +10,7 @@ import grpc
 
 import harness
 from harness import PATIENCE_S, until
+from stop_signals import outlast_repeats
 
 pb = harness.messages()
 TYPE = "Cart"
@@ -187,6 +188,7 @@ class OnEveryStore:
 
     def test_a_second_signal_ends_the_wait_for_holders(self):
         server, _ = self.begin_to_stop_with_a_holder()
+        outlast_repeats()
         server.process.terminate()
         self.expect_end_of_wait(server)
 

@@ -26,6 +26,7 @@ import harness  # noqa: E402
 from haproxy import Browser  # noqa: E402
 from host import PATIENCE_S, SITE_PORT, Host  # noqa: E402
 from manual import block, blocks, read  # noqa: E402
+from stop_signals import outlast_repeats  # noqa: E402
 
 PAGE = read("tasks/systemd.md")
 BUILD_OF_PAGE = "41d07e5"
@@ -259,6 +260,7 @@ class Recipe(unittest.TestCase):
             self.assertEqual("deactivating", self.host.run(f"systemctl show -P ActiveState {silo}"))
 
         # A second signal ends the silo's wait.
+        outlast_repeats()
         self.host.run(f"kill $(systemctl show -P MainPID {silo}); systemctl start {silo}")
         self.assert_serves(self.site.current)
 

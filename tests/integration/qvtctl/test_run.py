@@ -18,6 +18,7 @@ from imports import harness
 from exit_codes import REFUSED, USAGE
 from harness import QVTCTL, qvtctl
 from run_case import OBEDIENT, RunTestCase, Wrapper
+from stop_signals import outlast_repeats
 
 
 def state_of(pid):
@@ -285,6 +286,8 @@ class Signals(RunTestCase):
         self.ctl("drain", "cancel", "a")
         harness.until(lambda: self.drain_phase() == "ANNOUNCED", what="it drains again")
         self.assertEqual("here", wrapper.ask("trap 'exit 7' TERM; echo here"))
+
+        outlast_repeats()
         wrapper.signal(signal.SIGTERM)
         self.assertEqual(7, wrapper.exit_code())
         self.assertEqual("SILO_STATUS_DEAD", self.silo()["status"])

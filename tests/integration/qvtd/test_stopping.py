@@ -4,12 +4,14 @@
 import queue
 import signal
 import socket
+import time
 
 import grpc
 
 from imports import harness
 from redis_harness import RedisServer
 from standard import NOT_SERVING, SERVING, Health, Reflection
+from stop_signals import REPEAT_S, outlast_repeats, send_with_repeat
 
 SILO = {"siloId": "a", "address": "10.0.0.1", "port": 1}
 # No test waits for so long: what ends sooner does not owe it to the grace.
@@ -161,8 +163,34 @@ class Stopping(harness.TestCase):
             find = self.messages.FindCompatibleSilosRequest(actor_type="Order")
             self.messages.grpc_stub(late).FindCompatibleSilos(find, timeout=harness.PATIENCE_S)
         self.assertGreater(stream.ask(self.beat).incarnation, 0)
+
+        outlast_repeats()
         server.process.send_signal(signal.SIGTERM)
         self.assert_refused(stream.call)
+        self.assert_ends(server)
+
+    def test_a_repeated_signal_is_one_stop_but_a_later_one_ends_the_lame_duck(self):
+        server = self.serve(LONG_GRACE, "--lame-duck=10m")
+        send_with_repeat(server.process, signal.SIGTERM)
+        harness.until(lambda: "event=leaving" in server.log())
+
+        outlast_repeats()
+        self.assertNotIn("event=draining", server.log())
+        self.register(server)
+
+        server.process.send_signal(signal.SIGINT)
+        self.assert_ends(server)
+
+    def test_repeats_do_not_extend_the_time_in_which_signals_are_ignored(self):
+        def signal_until_end():
+            server.process.send_signal(signal.SIGTERM)
+            return server.process.poll() is not None
+
+        server = self.serve(LONG_GRACE, "--lame-duck=10m")
+        began_s = time.monotonic()
+        harness.until(signal_until_end, what="the tracker's end")
+
+        self.assertGreaterEqual(time.monotonic() - began_s, REPEAT_S)
         self.assert_ends(server)
 
     def test_the_time_of_a_lame_duck_ends(self):
