@@ -23,8 +23,8 @@ def slot_of(key):
 class ProxyCase(RouteCase):
     ctl_flags = ("--timeout=1m",)
 
-    def spawn(self, *words):
-        process = subprocess.Popen([harness.QVTCTL, *words], cwd=self.folder,
+    def spawn(self, *words, stderr=None):
+        process = subprocess.Popen([harness.QVTCTL, *words], cwd=self.folder, stderr=stderr,
                                    env={**os.environ, "QVT_ENDPOINTS": self.server.grpc})
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)

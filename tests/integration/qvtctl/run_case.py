@@ -13,11 +13,12 @@ OBEDIENT = 'echo $$; while :; do read -r line && eval "$line"; done'
 
 
 class Wrapper:
-    def __init__(self, test, words, environment):
+    def __init__(self, test, words, environment, stderr=None, prefix=()):
+        """`stderr` replaces the log file. `prefix` is a command that runs qvtctl."""
         self.log_path = Path(test.folder, f"log-{len(os.listdir(test.folder))}")
         with self.log_path.open("w") as log:
-            self.process = subprocess.Popen([QVTCTL, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
-                                            cwd=test.folder, env={**os.environ, **environment})
+            self.process = subprocess.Popen([*prefix, QVTCTL, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                            stderr=stderr or log, cwd=test.folder, env={**os.environ, **environment})
         test.addCleanup(self.close)
         self.lines = harness.LineStream(self.process)
         self.program = int(self.lines.read_line())
@@ -69,8 +70,8 @@ class RunTestCase(harness.TestCase):
                 "--type", f"Order={version}", "--interval", "50ms", "--check-timeout", "1m", "--timeout", "1m",
                 *(["--check", check] if check else []), *flags]
 
-    def start(self, *flags, environment=None, **named):
-        return Wrapper(self, [*self.words(*flags, **named), "--", "sh", "-c", OBEDIENT], environment or {})
+    def start(self, *flags, environment=None, stderr=None, prefix=(), **named):
+        return Wrapper(self, [*self.words(*flags, **named), "--", "sh", "-c", OBEDIENT], environment or {}, stderr, prefix)
 
     def start_active(self, *flags, silo="a", **named):
         wrapper = self.start(*flags, silo=silo, **named)

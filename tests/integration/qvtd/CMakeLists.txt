@@ -2,7 +2,7 @@ set(suites
     audit bad_input certificates change_log configuration conflicts contract_mismatch drains durability expiry finds
     gone_callers grpc health_check homes host http identity last_answer limits lists operations origins positions records reload
     rollouts routes secrets service_manager service_records side_effects small_upgrades standstill stop_check stopping tls traffic reported_problems tls_keys typed_input
-    silo_warnings waits watch watch_resume whole_answers writes)
+    silo_warnings surroundings waits watch watch_resume whole_answers writes)
 foreach(suite IN LISTS suites)
     qvt_script_test(integration_qvtd_${suite}
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
