@@ -3,10 +3,14 @@
 
 Each library's headers get a folder of their own, which only that library's pkg-config file names. So a source fails here if
 its target does not ask for a library that it includes. Nothing is linked, because Debian has these libraries only for glibc.
+
+musl refuses to dlopen a library that has thread-local variables of the model initial-exec. So the libraries' sources that
+define such variables are also compiled to objects, whose relocations show the model.
 """
 
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -28,6 +32,8 @@ HEADERS = {
     "sqlite3": "sqlite3.h",
     "zlib": "z[lc]*.h",
 }
+LIBRARY_FOLDERS = (ROOT / "client", ROOT / "common")
+INITIAL_EXEC = re.compile(r"R_X86_64_GOTTPOFF|R_AARCH64_TLSIE")
 
 
 def link_headers(folder, patterns):
@@ -63,14 +69,40 @@ def faults_of(unit):
     return (done.stderr or f"{unit['file']}: the compiler failed\n") if done.returncode != 0 else ""
 
 
+def defines_thread_locals_of_a_library(unit):
+    source = Path(unit["file"])
+    return any(map(source.is_relative_to, LIBRARY_FOLDERS)) and "_Thread_local" in source.read_text()
+
+
+def has_initial_exec(unit):
+    words = shlex.split(unit["command"])
+    target = Path(unit["directory"], words[words.index("-o") + 1])
+    target.parent.mkdir(parents=True, exist_ok=True)
+    subprocess.run([*words, "-fPIC", "-fno-lto"], cwd=unit["directory"], check=True)
+
+    relocations = subprocess.check_output(["readelf", "--relocs", "--wide", target], text=True)
+    return INITIAL_EXEC.search(relocations) is not None
+
+
+def can_be_loaded(units):
+    checked = list(filter(defines_thread_locals_of_a_library, units))
+    refused = [unit["file"] for unit in checked if has_initial_exec(unit)]
+
+    for file in refused:
+        print(f"{file}: has a thread-local variable of the model initial-exec; use PORTABLE_FAST_TLS")
+    print(f"musl: {len(refused)} of {len(checked)} sources with thread-local variables prevent dlopen")
+    return bool(checked) and not refused
+
+
 def main():
     with tempfile.TemporaryDirectory(prefix="qvt-musl-") as work:
         # What the build itself would write are only arrays of bytes.
         units = [unit for unit in configure(Path(work)) if Path(unit["file"]).exists()]
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             faults = [fault for fault in pool.map(faults_of, units) if fault]
-    print("".join(faults) + f"musl: {len(faults)} of {len(units)} sources do not compile")
-    return 1 if faults or not units else 0
+
+        print("".join(faults) + f"musl: {len(faults)} of {len(units)} sources do not compile")
+        return 0 if units and not faults and can_be_loaded(units) else 1
 
 
 if __name__ == "__main__":
