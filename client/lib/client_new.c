@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/thread.h"
 #include "base/trim.h"
 #include "client/lib/core/channel.h"
 #include "client/lib/core/client.h"
@@ -77,6 +78,9 @@ qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, q
     qvt_error why;
     qvt_error_clear(&why);
 
+    const int cancel_state = thread_disable_cancel();
     const qvt_status status = client_new(out, options, open_link, &why);
+    thread_restore_cancel(cancel_state);
+
     return pass_or_log_error(options, "client not made", status, &why, error);
 }

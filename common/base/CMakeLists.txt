@@ -26,8 +26,10 @@ qvt_library(qvt_base
         secret_file.c
         secrets.c
         status.c
+        stderr_queue.c
         table.c
         text_source.c
+        thread.c
         trace.c
         trim.c
         typos.c
@@ -39,6 +41,6 @@ qvt_library(qvt_base
     LINK dep::protobuf_c_headers Threads::Threads)
 set_source_files_properties(portable.c PROPERTIES COMPILE_DEFINITIONS "${QVT_LIBC_DEFINITIONS}")
 
-# Small, because these run when a process starts.
-set_source_files_properties(amount.c secret_file.c text_source.c trim.c
+# Small, because these run when a process starts, or only seldom.
+set_source_files_properties(amount.c secret_file.c stderr_queue.c text_source.c thread.c trim.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")

@@ -23,6 +23,12 @@ static int64_t monotonic_us(void *data)
     return read_us(CLOCK_BOOTTIME);
 }
 
+int64_t clock_suspended_us(void)
+{
+    const int64_t awake_us = read_us(CLOCK_MONOTONIC);
+    return read_us(CLOCK_BOOTTIME) - awake_us;
+}
+
 const struct clock *clock_system(void)
 {
     static const struct clock system = {wall_us, monotonic_us, NULL};

@@ -13,6 +13,10 @@ struct clock {
 /* The machine's clocks; static. Any thread. */
 const struct clock *clock_system(void);
 
+/* How long the machine was suspended since its boot, which is CLOCK_BOOTTIME minus CLOCK_MONOTONIC. The result may be
+ * a little too large, but never too small. Any thread. */
+int64_t clock_suspended_us(void);
+
 static inline int64_t clock_wall_us(const struct clock *clock)
 {
     return clock->wall_us(clock->data);

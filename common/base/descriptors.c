@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { NEEDED = 8 };
@@ -17,6 +18,13 @@ static int open_placeholder(void)
     return fd;
 }
 
+bool descriptors_are_one_file(int one, int other)
+{
+    struct stat first, second;
+    return fstat(one, &first) == 0 && fstat(other, &second) == 0 && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
 qvt_status descriptors_prepare(void)
 {
     int held[NEEDED];
@@ -25,7 +33,7 @@ qvt_status descriptors_prepare(void)
     while (count < NEEDED) {
         int fd = open_placeholder();
         if (fd < 0) {
-            is_out = errno == EMFILE || errno == ENFILE;
+            is_out = descriptors_are_out(errno);
             break;
         }
         if (fd > STDERR_FILENO) {

@@ -6,20 +6,43 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "base/thread.h"
+
+/* Returns 0, or the errno. getrandom is a cancellation point, but the callers may hold locks. */
+static int read_kernel(unsigned char *out, size_t len)
+{
+    const int cancel_state = thread_disable_cancel();
+    int failure = 0;
+    while (len > 0 && failure == 0) {
+        const ssize_t got = getrandom(out, len, 0);
+        if (got >= 0) {
+            out += (size_t)got;
+            len -= (size_t)got;
+        } else if (errno != EINTR) {
+            failure = errno;
+        }
+    }
+
+    thread_restore_cancel(cancel_state);
+    return failure;
+}
 
 static void fill_from_kernel(void *data, void *out, size_t len)
 {
     (void)data;
-    unsigned char *at = out;
-    while (len > 0) {
-        ssize_t got = getrandom(at, len, 0);
-        if (got < 0) {
-            QVT_ASSERT(errno == EINTR);
-            continue;
-        }
-        at += (size_t)got;
-        len -= (size_t)got;
+    QVT_ASSERT(read_kernel(out, len) == 0);
+}
+
+qvt_status entropy_check_system(qvt_error *error)
+{
+    unsigned char byte;
+    const int failure = read_kernel(&byte, 1);
+    if (failure != 0) {
+        return qvt_error_set(error, QVT_UNAVAILABLE, NULL,
+                             "the system call getrandom fails (%s): allow it in the process's seccomp filter",
+                             strerror(failure));
     }
+    return QVT_OK;
 }
 
 const struct entropy *entropy_system(void)

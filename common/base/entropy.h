@@ -5,6 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "qvt/error.h"
+
 struct entropy {
     void (*fill)(void *data, void *out, size_t len); /* cannot fail: the kernel's source ends the process instead */
     void *data;
@@ -12,6 +14,10 @@ struct entropy {
 
 /* getrandom(2); static. Any thread. */
 const struct entropy *entropy_system(void);
+
+/* Call this at a start, so that entropy_system does not end the process later. UNAVAILABLE: the kernel gives this
+ * process no random bytes. */
+QVT_MUST_CHECK qvt_status entropy_check_system(qvt_error *error);
 
 /* A deterministic sequence (splitmix64) for tests and simulation; state holds the seed and must outlive the source. */
 struct entropy entropy_seeded(uint64_t *state);

@@ -209,11 +209,3 @@ bool log_pace_allows(struct log_pace *pace, uint64_t now_ms, uint64_t *others)
     *pace = (struct log_pace){.next_ms = now_ms + 1000};
     return true;
 }
-
-void log_sink_file(void *data, enum log_level level, qvt_slice line)
-{
-    (void)level;
-    FILE *file = data;
-    (void)fprintf(file, "%.*s\n", (int)line.len, (const char *)line.data);
-    (void)fflush(file);
-}

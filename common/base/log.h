@@ -70,7 +70,4 @@ struct log_pace {
 /* Whether this event gets a line. *others: how many before it got none. now_ms: a monotonic clock. */
 bool log_pace_allows(struct log_pace *pace, uint64_t now_ms, uint64_t *others);
 
-/* A sink that writes lines to the FILE in data. */
-void log_sink_file(void *data, enum log_level level, qvt_slice line);
-
 #endif

@@ -1,11 +1,11 @@
-#define _GNU_SOURCE /* sem_clockwait */
+#define _GNU_SOURCE /* sem_clockwait, pwritev2 */
 #include "base/portable.h"
 
 #include <errno.h>
 #include <malloc.h>
 #include <stdint.h>
 
-enum { STACK_BYTES_MIN = 2 * 1024 * 1024, SECOND_NS = 1000000000 };
+enum { SECOND_NS = 1000000000 };
 
 #ifdef QVT_HAVE_SEM_CLOCKWAIT
 
@@ -48,22 +48,17 @@ bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until)
 
 #endif
 
-bool portable_thread_start(pthread_t *thread, void *(*run)(void *data), void *data)
+ssize_t portable_write_without_waiting(int fd, const struct iovec *parts, int count)
 {
-    pthread_attr_t attributes;
-    size_t stack_bytes = 0;
-    if (pthread_attr_init(&attributes) != 0) {
-        return false;
-    }
-
-    (void)pthread_attr_getstacksize(&attributes, &stack_bytes);
-    if (stack_bytes < STACK_BYTES_MIN) {
-        (void)pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
-    }
-
-    bool has_started = pthread_create(thread, &attributes, run, data) == 0;
-    pthread_attr_destroy(&attributes);
-    return has_started;
+#ifdef RWF_NOWAIT
+    return pwritev2(fd, parts, count, -1, RWF_NOWAIT);
+#else
+    (void)fd;
+    (void)parts;
+    (void)count;
+    errno = EOPNOTSUPP;
+    return -1;
+#endif
 }
 
 void portable_heap_trim(void)

@@ -2,18 +2,26 @@
 #ifndef QVT_BASE_PORTABLE_H
 #define QVT_BASE_PORTABLE_H
 
-#include <pthread.h>
 #include <semaphore.h>
 #include <stdbool.h>
+#include <sys/uio.h>
 #include <time.h>
+
+/* Marks a thread-local variable that a hot path reads. With glibc, such a read then calls no function. musl would
+ * refuse to dlopen a library with such a variable. */
+#ifdef __GLIBC__
+#define PORTABLE_FAST_TLS __attribute__((tls_model("initial-exec")))
+#else
+#define PORTABLE_FAST_TLS
+#endif
 
 /* Takes the semaphore, and waits for it at most until this moment of CLOCK_MONOTONIC. Signals do not end the wait.
  * Returns false if the time ran out. */
 bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until);
 
-/* Starts a thread with a stack of at least 2 MiB. The application's callbacks run on such threads, and musl would give
- * them only 128 KiB. Returns false if the system starts no thread. */
-bool portable_thread_start(pthread_t *thread, void *(*run)(void *data), void *data);
+/* As writev(2) on a non-blocking descriptor, but leaves the descriptor's flags alone. Fails with EOPNOTSUPP if the C
+ * library, the kernel or the kind of file does not offer that. */
+ssize_t portable_write_without_waiting(int fd, const struct iovec *parts, int count);
 
 /* Gives the free memory of the heap back to the system. Does nothing with musl, whose free() does that. */
 void portable_heap_trim(void);

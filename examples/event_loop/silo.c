@@ -109,7 +109,7 @@ static struct order *order_for_call(qvt_actor *actor)
 
     /* The activity has the actor already, so a stop that begins after this check does not miss it. */
     struct order *order = NULL;
-    if (qvt_silo_phase(silo) == QVT_PHASE_ACTIVE && qvt_silo_may_activate(silo)) {
+    if (qvt_silo_may_activate(silo)) {
         order = calloc(1, sizeof *order);
     }
 

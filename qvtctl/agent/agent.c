@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/minmax.h"
+#include "base/stderr_queue.h"
 #include "qvtctl/agent/container_silo.h"
 #include "qvtctl/agent/sweep.h"
 #include "qvtctl/cli/new_cluster.h"
@@ -189,6 +190,7 @@ enum exit_code agent_run(const struct agent_options *options)
     agent->sweep.call.on_done = wake_agent;
     agent->sweep.call.data = agent;
 
-    (void)setvbuf(stderr, NULL, _IOLBF, 0); /* a silo's thread must not write into the middle of a line */
-    _exit((int)follow_containers(agent));   /* freeing a silo would unregister it */
+    const enum exit_code code = follow_containers(agent);
+    stderr_queue_flush();
+    _exit((int)code); /* freeing a silo would unregister it */
 }

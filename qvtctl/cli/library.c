@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/entropy.h"
 #include "base/secrets.h"
 #include "base/trim.h"
 #include "qvtctl/cli/output/report.h"
@@ -38,6 +39,10 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
     if (check_token(settings, &error) != QVT_OK) {
         (void)report_error(&error);
         return EXIT_USAGE;
+    }
+
+    if (entropy_check_system(&error) != QVT_OK) {
+        return report(EXIT_USAGE, "%s", error.message);
     }
 
     out->cluster = settings->cluster;

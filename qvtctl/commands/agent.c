@@ -115,6 +115,7 @@ static enum exit_code run_agent(const struct invocation *invocation)
         .name = command_alloc(invocation->memory, AGENT_NAME_MAX),
     };
 
+    report_begin_daemon();
     for (size_t i = 0; i < invocation->argument_count; i++) {
         EXIT_TRY(add_service(&options, invocation->arguments[i]));
     }

@@ -314,6 +314,8 @@ static enum exit_code run(const struct invocation *invocation)
     const struct options *options = invocation->options;
     struct router_options router = {.request = QVT_FIND_REQUEST_INIT};
     struct child child = {.started_ms = 0};
+
+    report_begin_daemon();
     EXIT_TRY(read_command_line(&router, invocation));
 
     if (!router.config.is_run) {

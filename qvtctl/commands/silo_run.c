@@ -289,6 +289,7 @@ static enum exit_code run(const struct invocation *invocation)
     };
     struct membership_options *membership = &options.membership;
 
+    report_begin_daemon();
     if (!read_membership(membership, invocation) || !can_run("--check", given->check, NULL) ||
         !can_run("--calls", given->calls, NULL) || !can_run("--on-drain", given->on_drain, NULL) ||
         !can_run("--give", given->give, "0") || !can_run("--take", given->take, "0")) {

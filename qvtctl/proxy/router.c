@@ -16,6 +16,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
+#include "base/stop_signal.h"
 #include "qvtctl/cli/ask.h"
 #include "qvtctl/cli/library.h"
 #include "qvtctl/cli/output/report.h"
@@ -59,6 +61,7 @@ struct router {
     uv_async_t snapshot, answer;
     uv_timer_t timer, count_timer;
     uv_signal_t signals[3];
+    struct stop_signal stop;
 };
 
 /* libqvt would try a refused token for ever. This asks for the proxies, because a find would make drains wait for the
@@ -408,7 +411,13 @@ static void on_signal(uv_signal_t *signal, int number)
     struct router *router = signal->data;
     if (number == SIGHUP) {
         router->is_reload_due = true;
-    } else if (router->driver.is_ending) {
+        return;
+    }
+    if (!stop_signal_counts(&router->stop, clock_monotonic_us(clock_system()))) {
+        return;
+    }
+
+    if (router->driver.is_ending) {
         uv_stop(signal->loop);
     } else {
         router->driver.is_ending = true;

@@ -98,7 +98,7 @@ void slots_file_set(struct slots_file *file, const qvt_held_slots *held)
 {
     /* The wall clock is read first, so that a pause between the two readings makes the lease shorter. */
     const int64_t now_ms = clock_wall_us(clock_system()) / 1000;
-    const int64_t until_ms = now_ms + (held->lease_until_us - clock_monotonic_us(clock_system())) / 1000;
+    const int64_t until_ms = now_ms + (held->lease_until_boot_us - clock_monotonic_us(clock_system())) / 1000;
 
     pthread_mutex_lock(&file->lock);
     for (size_t i = 0; i < file->silo->version_count && !file->is_frozen; i++) {

@@ -8,6 +8,8 @@
  *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
+ * The repeat of a stop signal is ignored, and the program does not get it (base/stop_signal.h).
+ *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
  * runs, and a drain waits only for pinned users. readiness.c decides when the silo is offered, and silo_drain.c has the
  * steps of a drain. */
@@ -23,7 +25,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/minmax.h"
+#include "base/stop_signal.h"
 #include "qvtctl/cli/new_cluster.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/session.h"
@@ -57,6 +61,7 @@ struct wrapper {
     struct readiness readiness;
     struct silo_drain drain;
     int signals;
+    struct stop_signal stop;
     int wake; /* an eventfd for the poller and the handover */
     enum stage stage;
     int64_t now_ms;
@@ -321,22 +326,43 @@ static bool is_stop_signal(const struct wrapper *wrapper, struct caught_signal c
     return caught.number == wrapper->options->stop_signal && !caught.is_from_terminal;
 }
 
-static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
+/* A terminal sends one signal for each key, so a second one is never a repeat. */
+static bool is_new_stop(struct wrapper *wrapper, struct caught_signal caught)
 {
-    const bool is_stop = is_stop_signal(wrapper, caught);
-    if (caught.number == SIGCHLD) {
-        reap_children(wrapper);
-    } else if (is_stop && wrapper->stage == SERVING) {
+    const int64_t now_us = clock_monotonic_us(clock_system());
+    if (caught.is_from_terminal) {
+        stop_signal_record(&wrapper->stop, now_us);
+        return true;
+    }
+    return stop_signal_counts(&wrapper->stop, now_us);
+}
+
+static void on_stop_signal(struct wrapper *wrapper, struct caught_signal caught)
+{
+    if (!is_new_stop(wrapper, caught)) {
+        return;
+    }
+
+    if (wrapper->stage == SERVING) {
         report_notice("the silo drains before the program gets the signal; a second signal does not wait");
         wrapper->stop_signal = caught.number;
         silo_drain_begin_stop(&wrapper->drain, wrapper->now_ms);
         enter_stage(wrapper, DRAINING);
-    } else if (is_stop && wrapper->stage == DRAINING) {
+    } else if (wrapper->stage == DRAINING) {
         stop_program(wrapper, caught.number);
-    } else if (is_stop && wrapper->stage == LINGERING) {
+    } else if (wrapper->stage == LINGERING) {
         leave(wrapper, false);
-    } else if (is_stop) {
+    } else {
         process_signal_group(&wrapper->program, caught.number);
+    }
+}
+
+static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
+{
+    if (caught.number == SIGCHLD) {
+        reap_children(wrapper);
+    } else if (is_stop_signal(wrapper, caught)) {
+        on_stop_signal(wrapper, caught);
     } else {
         signals_pass_on(&wrapper->program, caught);
     }
@@ -404,7 +430,6 @@ static void supervise(struct wrapper *wrapper)
 {
     char pid[24];
     snprintf(pid, sizeof pid, "%ld", (long)wrapper->program.pid);
-    (void)setvbuf(stderr, NULL, _IOLBF, 0); /* the program must not write into the middle of a line */
     (void)setenv("QVT_PROGRAM_PID", pid, 1);
 
     wrapper->started_ms = session_now_ms();

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/portable.h"
+#include "base/stderr_queue.h"
 #include "server/app/flags.h"
 #include "server/app/server.h"
 #include "server/app/systemd.h"
@@ -18,7 +19,7 @@ enum {
 /* The exit code tells a supervisor whether a restart can help. It cannot if a setting is wrong. */
 static int fail(const qvt_error *error)
 {
-    fprintf(stderr, "%sqvtd: %s\n", systemd_journal_reads(stderr) ? "<3>" : "", error->message);
+    stderr_queue_write(NULL, systemd_journal_reads(stderr) ? "<3>qvtd: " : "qvtd: ", qvt_slice_text(error->message));
     return error->status == QVT_INVALID_ARGUMENT ? EXIT_BAD_CONFIGURATION : EXIT_CANNOT_START;
 }
 
@@ -63,8 +64,10 @@ int main(int argc, char **argv)
         return 0;
     }
 
-    log_sink sink = systemd_journal_reads(stderr) ? systemd_journal_sink : log_sink_file;
-    const struct log log = {settings.log_level, settings.log_format, sink, stderr, clock_system()};
+    static struct log log; /* the queue of stderr may use it after main has returned */
+    log_sink sink = systemd_journal_reads(stderr) ? systemd_journal_sink : stderr_queue_sink;
+    log = (struct log){settings.log_level, settings.log_format, sink, &log, clock_system()};
+
     ignore_write_signals();
     raise_file_limit();
     portable_heap_tune();

@@ -4,7 +4,7 @@
  * SIGHUP, or a change of the files, reads credentials and certificates again.
  *
  * After SIGTERM or SIGINT, health checks fail, but everything is served for --lame-duck, and while silos with homes
- * are leaving (rules/homes/holder_wait.h). The next signal ends this time.
+ * are leaving (rules/homes/holder_wait.h). The next signal ends this time, unless it only repeats the first.
  * Then the server closes the listeners, ends the watches, gives open calls --drain-grace to end, and closes the
  * API and the store. Each step begins when the one before is done.
  *
@@ -23,6 +23,8 @@
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/minmax.h"
+#include "base/stderr_queue.h"
+#include "base/stop_signal.h"
 #include "rpc/call/runtime.h"
 #include "server/app/certificate_watch.h"
 #include "server/app/driver.h"
@@ -67,7 +69,8 @@ struct server {
     struct standard_services standard_services;
     struct health_port health_port;
     struct gateway *gateway;
-    qvt_rpc_tls *tls;      /* NULL: cleartext */
+    qvt_rpc_tls *tls; /* NULL: cleartext */
+    struct stop_signal stop;
     uint64_t signalled_ms; /* when the stop signal came */
     struct holder_wait holder_wait;
     uint64_t drain_until_ms;
@@ -128,6 +131,21 @@ static qvt_status open_port(struct server *server, qvt_error *error)
     return QVT_OK;
 }
 
+/* If stdout is the same file as the log, its reader may have stalled too. */
+static void print_ready(const struct server *server)
+{
+    char line[sizeof "ready grpc= http=" + LISTENING_ADDRESS_MAX + LISTENING_ADDRESS_MAX];
+    (void)snprintf(line, sizeof line, "ready grpc=%s http=%s", qvt_rpc_server_address(server->grpc),
+                   gateway_address(server->gateway));
+
+    if (descriptors_are_one_file(STDOUT_FILENO, STDERR_FILENO)) {
+        stderr_queue_write(server->log, "", qvt_slice_text(line));
+    } else {
+        (void)puts(line);
+        (void)fflush(stdout);
+    }
+}
+
 static void on_loaded(void *data, const qvt_error *error)
 {
     struct server *server = data;
@@ -143,8 +161,7 @@ static void on_loaded(void *data, const qvt_error *error)
 
     systemd_notify("READY=1", "serving gRPC on %s and HTTP on %s", qvt_rpc_server_address(server->grpc),
                    gateway_address(server->gateway));
-    printf("ready grpc=%s http=%s\n", qvt_rpc_server_address(server->grpc), gateway_address(server->gateway));
-    fflush(stdout);
+    print_ready(server);
     log_write(server->log, LOG_INFO, "ready", log_text("grpc", qvt_rpc_server_address(server->grpc)),
               log_text("http", gateway_address(server->gateway)));
 }
@@ -375,6 +392,11 @@ static void on_signal(uv_signal_t *handle, int number)
         return;
     }
 
+    /* The loop's own time stands still while signals keep coming. */
+    if (!stop_signal_counts(&server->stop, clock_monotonic_us(clock_system()))) {
+        return;
+    }
+
     server->signal = number;
     server->signalled_ms = uv_now(&server->loop);
     if (server->ready && !server->leaving && must_serve_on(server)) {
@@ -573,6 +595,7 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
     if (descriptors_prepare() != QVT_OK) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no file descriptors are left to begin with");
     }
+    QVT_TRY(entropy_check_system(error));
     QVT_TRY(blame_settings(listening_check(settings, error), error));
     QVT_TRY(blame_settings(security_load_tls(&server.tls, &settings->tls, error), error));
     if (server.tls != NULL) {

@@ -1,3 +1,4 @@
+#include "base/stderr_queue.h"
 #include "base/utf8.h"
 #include "server/app/systemd.h"
 
@@ -80,8 +81,7 @@ bool systemd_journal_reads(FILE *file)
 void systemd_journal_sink(void *data, enum log_level level, qvt_slice line)
 {
     /* syslog(3) */
-    static const int PRIORITIES[] = {[LOG_DEBUG] = 7, [LOG_INFO] = 6, [LOG_WARN] = 4, [LOG_ERROR] = 3};
-    FILE *file = data;
-    (void)fprintf(file, "<%d>%.*s\n", PRIORITIES[level], (int)line.len, (const char *)line.data);
-    (void)fflush(file);
+    static const char *const PRIORITIES[] = {
+        [LOG_DEBUG] = "<7>", [LOG_INFO] = "<6>", [LOG_WARN] = "<4>", [LOG_ERROR] = "<3>"};
+    stderr_queue_write(data, PRIORITIES[level], line);
 }

@@ -16,7 +16,7 @@ void systemd_notify(const char *state, const char *status_format, ...) QVT_PRINT
 /* Whether what is written to the file goes straight to the journal (JOURNAL_STREAM). */
 bool systemd_journal_reads(FILE *file);
 
-/* A sink for the FILE in data whose lines begin with "<N>". The journal takes N for their priority and removes it, so
+/* As stderr_queue_sink, but each line begins with "<N>". The journal takes N for their priority and removes it, so
  * JSON lines are whole JSON there. */
 void systemd_journal_sink(void *data, enum log_level level, qvt_slice line);
 

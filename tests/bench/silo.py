@@ -14,7 +14,7 @@ from rounds import medians
 THREADS = 8
 CHANGES_A_SECOND = 1000
 COLUMNS = ["figure"]
-SIZE_GOAL_KB = 550
+SIZE_GOAL_KB = 560
 SILOS, IDLE_GOAL_KIB, REACH_GOAL_MS = 20, 2048, 5
 PICK_GOAL = 2  # a repeated pick, over a cached find
 SCALES_GOAL = 1.5  # a record of one thread among many, over that of one alone

@@ -6,7 +6,7 @@ qvt_library(test_support SOURCES suite.c virtual_clock.c LINK qvt_base dep::cuni
 # Allocations that fail on demand; only for executables whose code under test is linked statically.
 qvt_library(test_alloc SOURCES alloc.c)
 target_link_options(test_alloc INTERFACE
-    -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc)
+    -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc -Wl,--undefined=__wrap_malloc)
 
 # Certificates made on the spot.
 qvt_library(test_certificates SOURCES certificates.c LINK qvt_base dep::gnutls)

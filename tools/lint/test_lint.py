@@ -298,7 +298,7 @@ class Clocks(Scratch):
     def test_timed_wait_needs_a_monotonic_condition(self):
         self.write("client/a.c", "int sleepy(void)\n{\n    return pthread_cond_timedwait(&c, &m, &t);\n}\n")
         self.assertEqual(len(clocks.check(self.root, {})), 1)
-        self.write("client/b.c", "void make(void)\n{\n    pthread_condattr_setclock(&a, CLOCK_MONOTONIC);\n}\n")
+        self.write("client/b.c", "void make(void)\n{\n    thread_cond_init(&c);\n}\n")
         self.assertEqual(clocks.check(self.root, {}), [])
 
 

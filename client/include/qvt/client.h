@@ -16,7 +16,11 @@
  *
  * All callbacks run one after the other on the background thread. This thread also renews the lease, so callbacks must
  * not block for long. A callback may call every function that does not block, with callback forms and qvt_client_free.
- * A function that blocks is refused there with FAILED_PRECONDITION. */
+ * A function that blocks is refused there with FAILED_PRECONDITION. The thread blocks all signals except those of its
+ * own faults, such as SIGSEGV.
+ *
+ * If pthread_cancel has reached a thread before it begins to wait for the tracker, the thread ends there. A call that
+ * has begun to wait finishes first. docs/actors/host.md says what else the library does to its process. */
 #ifndef QVT_CLIENT_H
 #define QVT_CLIENT_H
 
@@ -68,7 +72,8 @@ typedef struct qvt_client_options {
     /* Called when the silo's state changed. why is the reason, or NULL. May be NULL. Background thread. */
     void (*on_silo_state)(void *data, qvt_silo_state state, const qvt_error *why);
     /* Receives one log line without its end. Background thread; it must not call the library. NULL: stderr gets a line
-     * when the silo is registered, loses its lease or its id, and when no tracker can be reached.
+     * when the silo is registered, loses its lease or its id, and when no tracker can be reached. The library
+     * does not wait for a reader of stderr that has stalled.
      * The calling thread logs where no background thread runs: if qvt_client_new or qvt_silo_start fails, and after a
      * fork. */
     void (*on_log)(void *data, qvt_log_level level, const char *line);
@@ -174,7 +179,8 @@ typedef struct qvt_call_options {
 
 /* Makes a client and starts its thread. The client connects by itself, even if the tracker starts later. All options
  * are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
- *   INVALID_ARGUMENT for a bad endpoint, cluster or size, NO_MEMORY, UNAVAILABLE without threads. */
+ *   INVALID_ARGUMENT for a bad endpoint, cluster or size, NO_MEMORY, UNAVAILABLE without threads, file descriptors or
+ *   getrandom. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error);
 
 /* Frees the client. NULL is fine. Results of earlier calls stay valid.

@@ -131,6 +131,9 @@ typedef struct qvt_held_slots {
     const char *actor_type;
     const bool *is_held;    /* for each of the 1,024 slots */
     int64_t lease_until_us; /* the end of the lease by CLOCK_MONOTONIC; then other silos may get the slots */
+    /* The same moment by CLOCK_BOOTTIME. Prefer it, because only that clock goes on while the machine is suspended. Both
+     * members are 0 while the silo has no lease. */
+    int64_t lease_until_boot_us;
 } qvt_held_slots;
 
 /* Slots that the silo got without packets. Borrowed. Made by the library; later versions may append members. */
@@ -231,7 +234,8 @@ QVT_API uint32_t qvt_homed_slot(const char *actor_type, const char *actor_id);
 
 /* Runs actors on this thread until the silo has ended. Call it from each thread of your pool: without it, no actor runs
  * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls
- * must have returned before you call qvt_silo_free. */
+ * must have returned before you call qvt_silo_free. A thread that is cancelled ends when it is idle, or when the
+ * actor's function that it runs has returned. */
 QVT_API void qvt_silo_work(qvt_silo *silo);
 
 /* Inside handle: names the method of this call, as qvt_client_note_method does. message is the pointer that handle got.

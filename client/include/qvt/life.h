@@ -5,6 +5,9 @@
  *   any --superseded--> DRAINING --every actor deactivated--> ENDED
  *   all of it within deadline_ms from the signal; a second signal ends it at once
  *
+ * A signal that comes within 1 s of the last one that counted is ignored, because one stop often arrives twice.
+ * docs/actors/host.md says what the library does with signals, threads and stderr.
+ *
  * After SIGTERM, the silo does not wait until the answers that callers have kept expire (cache_ttl_ms). If such callers
  * do not retry on another silo, drain the silo first.
  *
@@ -18,6 +21,8 @@
  *
  * The callbacks run one after the other on a thread of the silo's own. deactivate may block, but then the silo
  * deactivates only one actor at a time. A silo that drains does not say that it is empty while on_progress blocks.
+ * During a callback, that thread has the signal mask of the thread that called qvt_silo_start. So if you take signals
+ * with signalfd or sigwait, block them before the start.
  *
  * The silo does not wait for a deactivate or on_warm_up that is unfinished at the deadline. on_end is then called on
  * another thread, and qvt_silo_wait and qvt_silo_free return, while the callback goes on. Its arguments, the silo and
@@ -131,7 +136,8 @@ typedef struct qvt_life_options {
  * copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
  *   INVALID_ARGUMENT, ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
  *   UNAUTHENTICATED and PERMISSION_DENIED if the tracker does not accept the caller,
- *   FAILED_PRECONDITION if another silo of this process handles signals, NO_MEMORY, UNAVAILABLE without threads. */
+ *   FAILED_PRECONDITION if another silo of this process handles signals, NO_MEMORY, UNAVAILABLE without threads,
+ *   file descriptors or getrandom. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_error *error);
 
 /* The client of the silo, for finds and all other calls. Borrowed, valid as long as the silo. */
@@ -161,7 +167,8 @@ QVT_API void qvt_silo_stop(qvt_silo *silo);
 QVT_API void qvt_silo_crash(qvt_silo *silo);
 
 /* Waits until the silo has ended. report may be NULL. Not from its callbacks. In a process that was forked after the
- * start, the silo does not run: there the function returns at once, and the counts of the report are 0. */
+ * start, the silo does not run: there the function returns at once, and the counts of the report are 0. A
+ * thread that waits here may be cancelled. */
 QVT_API void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report);
 
 /* Stops the silo, waits until it has ended, and frees it with its client. Deactivations that are unfinished at the

@@ -311,7 +311,7 @@ static void on_woken(uv_async_t *wake)
 
 void client_demand_wake(struct client_demand *demand)
 {
-    uv_async_send(&demand->wake);
+    loop_wake(&demand->wake);
 }
 
 void client_demand_repeat_soon(struct client_demand *demand)

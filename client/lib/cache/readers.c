@@ -18,7 +18,7 @@
 
 #define LINE_BYTES 64u
 
-_Thread_local struct reader *reader_mine __attribute__((tls_model("initial-exec")));
+_Thread_local struct reader *reader_mine PORTABLE_FAST_TLS;
 _Atomic(uint64_t) reader_era = 1;
 _Atomic(bool) retire_has_abandoned;
 

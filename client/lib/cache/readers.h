@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/portable.h"
 #include "client/lib/cache/result.h"
 
 #define READER_RESERVED_RESULTS 8u
@@ -34,8 +35,8 @@ struct reader {
     _Atomic(bool) is_taken;
 };
 
-/* Private to readers.c and the functions below. With this TLS model, a read calls no function. */
-extern _Thread_local struct reader *reader_mine __attribute__((tls_model("initial-exec")));
+/* Private to readers.c and the functions below. */
+extern _Thread_local struct reader *reader_mine PORTABLE_FAST_TLS;
 extern _Atomic(uint64_t) reader_era;
 struct reader *reader_join(void);
 

@@ -1,6 +1,7 @@
 #include "client/lib/core/call.h"
 
 #include "base/check.h"
+#include "base/thread.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/options.h"
 
@@ -33,6 +34,10 @@ qvt_status call_read(struct call *call, qvt_client *client, const qvt_call_optio
 
 qvt_status call_allow(struct call *call, bool waits)
 {
+    if (waits) {
+        pthread_testcancel();
+    }
+
     if (loop_is_current(&call->client->loop)) {
         if (waits) {
             qvt_error_set(call->error, QVT_FAILED_PRECONDITION, NULL,
@@ -64,6 +69,7 @@ qvt_status call_finish_without_memory(struct call *call, const char *message)
 
 void call_prepare(struct call *call)
 {
+    call->cancel_state = thread_disable_cancel();
     QVT_ASSERT(uv_sem_init(&call->done, 0) == 0);
 }
 
@@ -80,6 +86,8 @@ qvt_status call_wait(struct call *call, qvt_status started)
         uv_sem_wait(&call->done);
     }
     uv_sem_destroy(&call->done);
+    thread_restore_cancel(call->cancel_state);
+
     if (started != QVT_OK) {
         return call_finish(call);
     }

@@ -14,8 +14,9 @@ struct call {
     const char *traceparent; /* the caller's, not checked; may be NULL */
     qvt_error *error;        /* never NULL: the caller's, or `own` */
     qvt_error own;
-    uv_sem_t done; /* exists only while a thread waits */
-    void *result;  /* what call_end passes to that thread */
+    uv_sem_t done;    /* exists only while a thread waits */
+    void *result;     /* what call_end passes to that thread */
+    int cancel_state; /* that thread's, from before the wait */
 };
 
 /* Reads the options, which may be NULL. INVALID_ARGUMENT for their size; FAILED_PRECONDITION, reason FORKED, in a
@@ -23,7 +24,8 @@ struct call {
 QVT_MUST_CHECK qvt_status call_read(struct call *call, qvt_client *client, const qvt_call_options *options);
 
 /* Checks that the call may begin on this thread. FAILED_PRECONDITION: it would wait on the loop thread, and so never
- * end. CANCELLED: this is the loop thread, and the client is being freed. */
+ * end. CANCELLED: this is the loop thread, and the client is being freed. If the call waits, this is a cancellation
+ * point, so the caller must hold nothing yet. */
 QVT_MUST_CHECK qvt_status call_allow(struct call *call, bool waits);
 
 /* call_read, then call_allow. */
@@ -37,7 +39,8 @@ qvt_status call_finish(struct call *call);
 qvt_status call_finish_without_memory(struct call *call, const char *message);
 
 /* A call that waits runs its own callback form, between call_prepare and call_wait. call_wait gets the status of the
- * start. If that is OK, it waits for call_end, which the callback calls on the loop thread. */
+ * start. If that is OK, it waits for call_end, which the callback calls on the loop thread. The thread cannot be
+ * cancelled meanwhile, because the loop thread writes into its stack. */
 void call_prepare(struct call *call);
 QVT_MUST_CHECK qvt_status call_wait(struct call *call, qvt_status started);
 void call_end(struct call *call, const qvt_error *error, void *result);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/minmax.h"
+#include "base/portable.h"
 #include "base/text_hash.h"
 #include "client/lib/core/loop.h"
 #include "rules/guard/comparison.h"
@@ -32,7 +33,7 @@ struct caller {
 };
 
 /* With this TLS model, reading it calls no function. */
-static _Thread_local struct caller mine __attribute__((tls_model("initial-exec")));
+static _Thread_local struct caller mine PORTABLE_FAST_TLS;
 static _Atomic(uint32_t) callers;
 
 /* The counts that all types beyond the limit share. */

@@ -13,6 +13,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/entropy.h"
+#include "base/thread.h"
 #include "client/lib/core/fork_log.h"
 #include "client/lib/core/options.h"
 #include "client/lib/core/remote_call.h"
@@ -103,6 +105,7 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     QVT_TRY(options_read(&options, sizeof options, given, "qvt_client_options", error));
     QVT_TRY(check_options(&options, error));
+    QVT_TRY(entropy_check_system(error));
 
     qvt_client *client = calloc(1, sizeof *client);
     if (client == NULL) {
@@ -231,9 +234,11 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms)
         return;
     }
 
+    const int cancel_state = thread_disable_cancel();
     loop_post(&client->loop, &client->leaving);
     uv_thread_join(&client->loop.thread);
     destroy(client);
+    thread_restore_cancel(cancel_state);
 }
 
 bool qvt_client_is_local(const qvt_client *client)

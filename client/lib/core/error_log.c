@@ -1,13 +1,20 @@
 #include "client/lib/core/error_log.h"
 
-#include <stdio.h>
-
+#include "base/stderr_queue.h"
 #include "base/utf8.h"
 #include "client/lib/core/options.h"
 
+static void print_line(void *data, enum log_level level, qvt_slice line)
+{
+    static const struct log log = {.level = LOG_DEBUG, .format = LOG_TEXT, .sink = print_line};
+    (void)data;
+    (void)level;
+    stderr_queue_write(&log, "libqvt: ", line);
+}
+
 void log_to_stderr(const char *text)
 {
-    (void)fprintf(stderr, "libqvt: %s\n", text);
+    print_line(NULL, LOG_INFO, qvt_slice_text(text));
 }
 
 void log_write_error(const struct log *log, const char *event, const qvt_error *error, uint32_t retry_ms)

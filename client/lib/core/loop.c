@@ -1,9 +1,8 @@
 #include "client/lib/core/loop.h"
 
-#include <signal.h>
-
 #include "base/check.h"
 #include "base/descriptors.h"
+#include "base/thread.h"
 
 static bool pop_job(struct loop *loop, struct job **out)
 {
@@ -59,16 +58,22 @@ static void run(void *data)
     }
 }
 
-/* The thread blocks all signals, because they are meant for the application's threads. This includes SIGPIPE, which is
- * raised in the thread that writes. */
+/* Signals are meant for the application's threads. The thread also blocks SIGPIPE, which its own writes raise. */
 qvt_status loop_start(struct loop *loop)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
+    sigset_t before;
+    thread_block_signals(&before);
     int failed = uv_thread_create(&loop->thread, run, loop);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    thread_set_mask(&before, NULL);
     return failed == 0 ? QVT_OK : QVT_UNAVAILABLE;
+}
+
+/* uv_async_send writes to a descriptor. If the thread were cancelled there, the loop would wait for it for ever. */
+void loop_wake(uv_async_t *wake)
+{
+    const int cancel_state = thread_disable_cancel();
+    uv_async_send(wake);
+    thread_restore_cancel(cancel_state);
 }
 
 void loop_post(struct loop *loop, struct job *job)
@@ -76,7 +81,7 @@ void loop_post(struct loop *loop, struct job *job)
     uv_mutex_lock(&loop->lock);
     list_push_back(&loop->inbox, &job->node);
     uv_mutex_unlock(&loop->lock);
-    uv_async_send(&loop->wake);
+    loop_wake(&loop->wake);
 }
 
 bool loop_is_current(const struct loop *loop)

@@ -46,8 +46,11 @@ struct loop {
 /* Prepares the loop; no thread yet. UNAVAILABLE when the system has no descriptors left. */
 QVT_MUST_CHECK qvt_status loop_init(struct loop *loop);
 
-/* Starts the thread, which receives no signals and runs until loop_leave. UNAVAILABLE: there is no thread. */
+/* Starts the thread, which receives only the signals of its own faults, and runs until loop_leave. UNAVAILABLE: there is no thread. */
 QVT_MUST_CHECK qvt_status loop_start(struct loop *loop);
+
+/* As uv_async_send, but no cancellation point. Any thread. */
+void loop_wake(uv_async_t *wake);
 
 /* Hands over a job; jobs run in order. Any thread. */
 void loop_post(struct loop *loop, struct job *job);

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/entropy.h"
 #include "base/minmax.h"
 #include "base/utf8.h"
@@ -453,7 +454,9 @@ static void try_address(qvt_rpc_channel *channel, struct endpoint_address *addre
     address->attempt = ++channel->attempts;
     start_timer(channel, channel->options.connect_timeout_ms, on_attempt_timeout);
     qvt_status status = channel_conn_open(channel, &address->socket);
-    if (status != QVT_OK) {
+    if (status == QVT_RESOURCE_EXHAUSTED) {
+        channel_attempt_failed(channel, DESCRIPTORS_ARE_OUT);
+    } else if (status != QVT_OK) {
         channel_attempt_failed(channel, status == QVT_UNAVAILABLE ? "unreachable" : qvt_status_text(status));
     }
 }

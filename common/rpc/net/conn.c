@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/minmax.h"
 #include "base/secrets.h"
 #include "rpc/net/conn_private.h"
@@ -269,9 +270,9 @@ static qvt_status begin_connect(int fd, const struct sockaddr_storage *address)
 qvt_status net_conn_connect(struct net_conn *conn, const struct net_conn_setup *setup,
                             const struct sockaddr_storage *address)
 {
-    int fd = socket(address->ss_family, SOCK_STREAM, 0);
+    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-        return QVT_UNAVAILABLE;
+        return descriptors_are_out(errno) ? QVT_RESOURCE_EXHAUSTED : QVT_UNAVAILABLE;
     }
 
     init(conn, setup, fd, address);

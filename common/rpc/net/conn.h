@@ -91,8 +91,8 @@ struct net_conn {
 QVT_MUST_CHECK qvt_status net_conn_accept(struct net_conn *conn, const struct net_conn_setup *setup, int fd,
                                           const struct sockaddr_storage *peer);
 
-/* Client: begins to connect. on_connected follows, but not before this returns. After an error (NO_MEMORY,
- * UNAVAILABLE) the caller has nothing to clean up. */
+/* Client: begins to connect. on_connected follows, but not before this returns. After an error, the caller has
+ * nothing to clean up. NO_MEMORY; RESOURCE_EXHAUSTED: no file descriptor is free; UNAVAILABLE. */
 QVT_MUST_CHECK qvt_status net_conn_connect(struct net_conn *conn, const struct net_conn_setup *setup,
                                            const struct sockaddr_storage *address);
 

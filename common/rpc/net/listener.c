@@ -1,3 +1,4 @@
+#define _GNU_SOURCE /* accept4 */
 #include "rpc/net/listener.h"
 
 #include <errno.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "rpc/net/socket.h"
 
 enum {
@@ -19,7 +21,7 @@ enum {
 static int accept_socket(struct net_listener *listener, struct sockaddr_storage *peer)
 {
     socklen_t len = sizeof(*peer);
-    return accept(listener->fd, (struct sockaddr *)peer, &len);
+    return accept4(listener->fd, (struct sockaddr *)peer, &len, SOCK_CLOEXEC);
 }
 
 static int open_spare(void)
@@ -62,10 +64,10 @@ static bool accept_next(struct net_listener *listener)
     struct sockaddr_storage peer = {0};
     int fd = accept_socket(listener, &peer);
 
-    if (fd < 0 && (errno == EMFILE || errno == ENFILE) && listener->spare_fd >= 0) {
+    if (fd < 0 && descriptors_are_out(errno) && listener->spare_fd >= 0) {
         refuse_one_conn(listener);
     } else if (fd < 0) {
-        if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+        if (descriptors_are_out(errno) || errno == ENOBUFS || errno == ENOMEM) {
             /* The connection stays in the queue, and would wake the loop again at once. */
             uv_poll_stop(&listener->poll);
             uv_timer_start(&listener->pause, on_pause_over, PAUSE_MS, 0);
@@ -150,7 +152,7 @@ qvt_status net_listener_open(struct net_listener *listener, uv_loop_t *uv, const
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s is not ADDR:PORT with a numeric address", text);
     }
 
-    listener->fd = socket(address.ss_family, SOCK_STREAM, 0);
+    listener->fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (listener->fd < 0) {
         return refuse(error, text);
     }

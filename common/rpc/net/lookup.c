@@ -9,14 +9,15 @@
 
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/list.h"
 #include "base/minmax.h"
+#include "base/thread.h"
 #include "rpc/net/address.h"
 
 enum {
@@ -82,7 +83,8 @@ static bool has_same_addresses(const struct net_answer *one, const struct net_an
     return one->count == other->count;
 }
 
-/* Returns the result of getaddrinfo. Blocks. */
+/* Returns the result of getaddrinfo. Blocks. If the process has no free descriptor, glibc says that the name does not
+ * exist. That counts as a failure of the system instead, so that the old addresses stay. */
 static int ask_system(struct net_answer *out, const struct name *name)
 {
     const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
@@ -90,7 +92,12 @@ static int ask_system(struct net_answer *out, const struct name *name)
     char port[8];
 
     (void)snprintf(port, sizeof port, "%u", (unsigned)name->port);
+    errno = 0;
     const int result = getaddrinfo(name->host, port, &hints, &found);
+    if (result != 0 && descriptors_are_out(errno)) {
+        out->failure = DESCRIPTORS_ARE_OUT;
+        return EAI_SYSTEM;
+    }
     if (result != 0) {
         return result;
     }
@@ -118,7 +125,7 @@ static void store_answer(struct name *name, const struct net_answer *fresh, int 
     case 0: name->answer.failure = NULL; break;
     case EAI_NONAME: name->answer.failure = "unknown node or service"; break;
     case EAI_AGAIN: name->answer.failure = "temporary failure of the name servers"; break;
-    default: name->answer.failure = gai_strerror(result); break;
+    default: name->answer.failure = fresh->failure != NULL ? fresh->failure : gai_strerror(result); break;
     }
 
     if (now_ms() >= name->slow_at_ms) {
@@ -210,19 +217,13 @@ static void *run_worker(void *unused)
     return NULL;
 }
 
-/* The worker blocks all signals, because they are meant for the application's threads. */
 static void start_worker(void)
 {
-    sigset_t all, before;
     pthread_t thread;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&thread, NULL, run_worker, NULL) == 0) {
+    if (thread_start(&thread, run_worker, NULL)) {
         pthread_detach(thread);
         worker_count++;
     }
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 static void begin_lookup(struct name *name)

@@ -317,6 +317,13 @@ static qvt_status setup_error(qvt_error *error, int code)
     return QVT_INTERNAL;
 }
 
+/* GnuTLS frees its tables when its last user has gone, and its destructor ends one use. During exit(), another thread
+ * may still be in a handshake. So this begins a use that never ends. */
+__attribute__((constructor)) static void keep_gnutls(void)
+{
+    (void)gnutls_global_init();
+}
+
 static qvt_status new_credentials(qvt_rpc_tls **out, bool is_server, qvt_error *error)
 {
     qvt_rpc_tls *tls = calloc(1, sizeof(*tls));

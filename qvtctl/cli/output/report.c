@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/secrets.h"
+#include "base/stderr_queue.h"
 #include "qvtctl/cli/output/output.h"
 #include "qvtctl/cli/own_advice.h"
 #include "rules/validate.h"
@@ -21,12 +22,69 @@ static enum exit_code code_of(qvt_status status)
     }
 }
 
-static void print_escaped(const char *before, const char *text, const char *after)
+/* ---- lines ---- */
+
+static bool is_daemon;
+
+void report_begin_daemon(void)
 {
-    fputs(before, stderr);
-    output_escaped(stderr, qvt_slice_text(text));
-    fputs(after, stderr);
+    is_daemon = true;
 }
+
+static void queue_line(void *data, enum log_level level, qvt_slice line);
+
+/* The queue reports its dropped lines here. */
+static const struct log QUEUE_LOG = {.level = LOG_DEBUG, .format = LOG_TEXT, .sink = queue_line};
+
+static void queue_line(void *data, enum log_level level, qvt_slice line)
+{
+    (void)data;
+    (void)level;
+    stderr_queue_write(&QUEUE_LOG, "qvtctl: ", line);
+}
+
+void report_relayed_line(qvt_slice line)
+{
+    stderr_queue_write(&QUEUE_LOG, "", line);
+}
+
+/* A line is built in memory and written whole, so that no other thread or process writes into its middle. */
+struct line {
+    FILE *file;
+    char *text;
+    size_t len;
+};
+
+static void begin_line(struct line *line)
+{
+    line->file = open_memstream(&line->text, &line->len);
+    if (line->file == NULL) {
+        command_end_without_memory();
+    }
+}
+
+static void add_escaped(struct line *line, const char *before, const char *text, const char *after)
+{
+    fputs(before, line->file);
+    output_escaped(line->file, qvt_slice_text(text));
+    fputs(after, line->file);
+}
+
+static void end_line(struct line *line)
+{
+    if (fclose(line->file) != 0) {
+        command_end_without_memory();
+    }
+
+    if (is_daemon) {
+        queue_line(NULL, LOG_INFO, qvt_slice_make(line->text, line->len));
+    } else {
+        fprintf(stderr, "qvtctl: %s\n", line->text);
+    }
+    free(line->text);
+}
+
+/* ---- reports ---- */
 
 /* The tracker does not know the flags of qvtctl. */
 static const char *advice_for(const qvt_error *error)
@@ -42,24 +100,29 @@ static const char *advice_for(const qvt_error *error)
 
 enum exit_code report_error(const qvt_error *error)
 {
-    fprintf(stderr, "qvtctl: %s", qvt_status_name(error->status));
+    struct line line;
+    begin_line(&line);
+
+    fputs(qvt_status_name(error->status), line.file);
     if (error->reason != NULL) {
-        print_escaped(" ", error->reason, "");
+        add_escaped(&line, " ", error->reason, "");
     }
-    print_escaped(": ", error->message[0] != '\0' ? error->message : qvt_status_text(error->status), "");
+    add_escaped(&line, ": ", error->message[0] != '\0' ? error->message : qvt_status_text(error->status), "");
 
     if (error->field[0] != '\0') {
-        print_escaped(" (field ", error->field, ")");
+        add_escaped(&line, " (field ", error->field, ")");
     }
     for (size_t i = 0; i < error->fact_count; i++) {
-        print_escaped("; ", error->facts[i].name, "=");
-        print_escaped("", error->facts[i].value, "");
+        add_escaped(&line, "; ", error->facts[i].name, "=");
+        add_escaped(&line, "", error->facts[i].value, "");
     }
 
     if (error->reason != NULL && strcmp(error->reason, "ROLLOUT_NOT_FOUND") == 0) {
-        print_escaped("; ", OWN_ADVICE("rollout list"), " shows the types that have one");
+        add_escaped(&line, "; ", OWN_ADVICE("rollout list"), " shows the types that have one");
     }
-    fprintf(stderr, "%s\n", advice_for(error));
+    fputs(advice_for(error), line.file);
+
+    end_line(&line);
     return code_of(error->status);
 }
 
@@ -67,10 +130,14 @@ static void print_line(const char *format, va_list list) QVT_PRINTF(1, 0);
 
 static void print_line(const char *format, va_list list)
 {
-    char *line = output_make_text(format, list);
-    secrets_mask(line);
-    print_escaped("qvtctl: ", line, "\n");
-    free(line);
+    char *text = output_make_text(format, list);
+    secrets_mask(text);
+
+    struct line line;
+    begin_line(&line);
+    add_escaped(&line, "", text, "");
+    end_line(&line);
+    free(text);
 }
 
 enum exit_code report(enum exit_code code, const char *format, ...)

@@ -5,6 +5,13 @@
 #include "qvt/error.h"
 #include "qvtctl/cli/command.h"
 
+/* From now on, the functions below do not wait for the reader of stderr (base/stderr_queue.h). A daemon calls this
+ * before it starts a thread. Other commands wait, because their reader may be a pager. */
+void report_begin_daemon(void);
+
+/* Prints a line of a daemon's child process as it is, and does not wait for the reader. Any thread. */
+void report_relayed_line(qvt_slice line);
+
 /* Prints one line on stderr, without the secrets that somebody may have typed, and returns the code. This and the
  * functions below show control characters as \xNN. */
 enum exit_code report(enum exit_code code, const char *format, ...) QVT_PRINTF(2, 3);

@@ -39,7 +39,8 @@ class EventLoop(harness.TestCase):
         """Starts the silo. It then has one actor, order-0, with one item."""
         self.launch()
         harness.until(self.is_listening, what="the silo's listener")
-        harness.until(lambda: self.ask("add order-0") == "1", what="the first call")
+        harness.until(lambda: "ACTIVE" in self.server.curl("GET", "/v1/silos/orders-1").body, what="the registration")
+        self.assertEqual("1", self.ask("add order-0"))
 
     def output(self):
         return Path(self.folder, "output").read_text()
@@ -167,11 +168,11 @@ class EventLoop(harness.TestCase):
         self.launch()
         harness.until(self.is_listening, what="the silo's listener")
         asked_s = time.monotonic()
-        self.assertEqual("refused", self.ask("add order-0"))
+        self.assertEqual("1", self.ask("add order-0"))
         self.assertLess(time.monotonic() - asked_s, DEFAULT_START_TIMEOUT_S - 1)
 
         self.thaw_tracker()
-        harness.until(lambda: self.ask("add order-0") == "1", what="the first call")
+        self.assertEqual("2", self.ask("add order-0"))
 
     def test_a_silo_that_is_refused_ends_with_1(self):
         self.launch("..")

@@ -1,4 +1,4 @@
-foreach(program IN ITEMS alike fleet_silo follower hanging_silo naming_silo picker probe proxied snapshot upgrade_silo watcher)
+foreach(program IN ITEMS alike fleet_silo follower guest hanging_silo naming_silo picker probe proxied snapshot upgrade_silo watcher)
     add_executable(libqvt_${program} ${program}.c)
     set_target_properties(libqvt_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
     target_include_directories(libqvt_${program} PRIVATE
@@ -6,6 +6,8 @@ foreach(program IN ITEMS alike fleet_silo follower hanging_silo naming_silo pick
     qvt_apply_warnings(libqvt_${program} OFF)
     target_link_libraries(libqvt_${program} PRIVATE qvt_shared)
 endforeach()
+target_compile_definitions(libqvt_guest PRIVATE _GNU_SOURCE)
+target_link_libraries(libqvt_guest PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
 target_sources(libqvt_alike PRIVATE told.c)
 target_sources(libqvt_snapshot PRIVATE told.c)
 
@@ -55,6 +57,10 @@ qvt_script_test(integration_libqvt_restart
 qvt_script_test(integration_libqvt_logs_and_environment
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_logs_and_environment.py"
     LABELS integration threads)
+# Not with the label `threads`, because ThreadSanitizer adds a thread of its own, and delays signals.
+qvt_script_test(integration_libqvt_guest
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_guest.py"
+    LABELS integration)
 qvt_script_test(integration_libqvt_symbols
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_symbols.py"
     LABELS integration)

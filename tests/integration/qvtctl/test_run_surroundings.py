@@ -9,8 +9,9 @@ import subprocess
 import time
 
 from imports import harness
+import suspended
 import without_getrandom
-from exit_codes import REFUSED, USAGE
+from exit_codes import USAGE
 from full_pipe import FullPipe
 from harness import PATIENCE_S, QVTCTL, until
 from run_case import RunTestCase
@@ -114,12 +115,6 @@ class UnreadLog(RunTestCase):
 
 class Suspend(RunTestCase):
     def test_the_slots_file_has_the_end_of_the_lease_after_an_hour_of_suspend(self):
-        """In this time namespace, CLOCK_BOOTTIME is an hour ahead of CLOCK_MONOTONIC."""
-        as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
-        suspended = ["unshare", *as_root, "--time", "--boottime=3600", "--fork", "--kill-child"]
-        if subprocess.run([*suspended, "true"], capture_output=True, check=False).returncode != 0:
-            self.skipTest("no permission for a time namespace, which plays the suspend")
-
         def read_if_held():
             held = json.loads(self.file("slots.json").read_text())
             return held["slots"]["Order"] and held
@@ -127,7 +122,7 @@ class Suspend(RunTestCase):
         lease_s = 600
         self.server = self.serve(f"--home-lease={lease_s}s", long_leases=False)
         self.ctl("cluster", "create", "default")
-        self.start_active("--homed", "--slots-file=slots.json", f"--ttl={lease_s}s", prefix=suspended)
+        self.start_active("--homed", "--slots-file=slots.json", f"--ttl={lease_s}s", prefix=suspended.prefix(self))
 
         left_s = until(read_if_held, what="the silo's slots")["until"] - time.time()
         self.assertGreater(left_s, lease_s / 2)
@@ -139,7 +134,7 @@ class Seccomp(RunTestCase):
         command = [*without_getrandom.PREFIX, QVTCTL, *self.words(), "--", "touch", "started"]
         done = subprocess.run(command, capture_output=True, text=True, cwd=self.folder, timeout=PATIENCE_S, check=False)
 
-        self.assertIn(done.returncode, (REFUSED, USAGE), done.stderr)
+        self.assertEqual(USAGE, done.returncode, done.stderr)
         self.assertRegex(done.stderr, r"(?m)^qvtctl: .*getrandom.*seccomp")
         self.assertFalse(self.file("started").exists())
 

@@ -8,6 +8,7 @@
 #include <CUnit/CUnit.h>
 
 #include "base/utf8.h"
+#include "base/stderr_queue.h"
 #include "tests/support/suite.h"
 #include "tests/support/virtual_clock.h"
 
@@ -103,10 +104,10 @@ static long count_printed(const struct log *log)
 
 static void no_log_and_no_sink_are_silent(void)
 {
-    struct log log = {.level = LOG_DEBUG, .data = stderr};
+    struct log log = {.level = LOG_DEBUG};
     EXPECT_EQUAL(count_printed(NULL), 0);
     EXPECT_EQUAL(count_printed(&log), 0);
-    log.sink = log_sink_file;
+    log.sink = stderr_queue_sink;
     EXPECT_EQUAL(count_printed(&log), sizeof "level=error event=trouble\n" - 1);
 }
 
@@ -161,20 +162,6 @@ static void line_over_2_kib_is_cut_between_fields_and_says_so(void)
     }
 }
 
-static void file_sink_writes_lines(void)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *file = open_memstream(&text, &size);
-    CU_ASSERT_PTR_NOT_NULL_FATAL(file);
-    struct log log = {.level = LOG_INFO, .sink = log_sink_file, .data = file};
-    log_event(&log, LOG_INFO, "one", NULL, 0);
-    log_event(&log, LOG_INFO, "two", NULL, 0);
-    (void)fclose(file);
-    EXPECT_TEXT(text, "level=info event=one\nlevel=info event=two\n");
-    free(text);
-}
-
 static void floods_get_one_line_a_second_that_counts_the_rest(void)
 {
     struct log_pace pace = {.next_ms = 0};
@@ -192,5 +179,5 @@ SUITE_MAIN("base/log", SUITE_CASE(text_is_key_value_pairs_on_one_line), SUITE_CA
            SUITE_CASE(time_is_utc_with_milliseconds), SUITE_CASE(events_below_the_level_are_dropped),
            SUITE_CASE(no_log_and_no_sink_are_silent), SUITE_CASE(peer_data_is_escaped),
            SUITE_CASE(quotes_cannot_be_forged), SUITE_CASE(values_over_256_bytes_are_cut_at_a_character),
-           SUITE_CASE(line_over_2_kib_is_cut_between_fields_and_says_so), SUITE_CASE(file_sink_writes_lines),
+           SUITE_CASE(line_over_2_kib_is_cut_between_fields_and_says_so),
            SUITE_CASE(floods_get_one_line_a_second_that_counts_the_rest))

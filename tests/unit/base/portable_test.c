@@ -1,7 +1,8 @@
 /* Built twice: with the functions that this C library has, and with the code for a library that has none of them. */
-#define _GNU_SOURCE /* pthread_setattr_default_np, pthread_getattr_np */
+#define _GNU_SOURCE /* setitimer */
 #include "base/portable.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdint.h>
 #include <sys/time.h>
@@ -61,37 +62,12 @@ static void post_of_another_thread_ends_the_wait(void)
     sem_t semaphore;
     pthread_t thread;
     sem_init(&semaphore, 0, 0);
-    CU_ASSERT_FATAL(portable_thread_start(&thread, post, &semaphore));
+    EXPECT_EQUAL_FATAL(pthread_create(&thread, NULL, post, &semaphore), 0);
     CU_ASSERT(wait_until(&semaphore, now_us() + INT64_C(3600) * 1000000));
     pthread_join(thread, NULL);
     sem_destroy(&semaphore);
 }
 
-static void *measure_stack(void *bytes)
-{
-    pthread_attr_t attributes;
-    pthread_getattr_np(pthread_self(), &attributes);
-    pthread_attr_getstacksize(&attributes, bytes);
-    pthread_attr_destroy(&attributes);
-    return NULL;
-}
-
-static void thread_has_a_large_stack_where_the_default_is_small(void)
-{
-    pthread_attr_t small;
-    pthread_t thread;
-    size_t bytes = 0;
-    pthread_attr_init(&small);
-    pthread_attr_setstacksize(&small, 128 * 1024);
-    EXPECT_EQUAL_FATAL(pthread_setattr_default_np(&small), 0);
-    pthread_attr_destroy(&small);
-    CU_ASSERT_FATAL(portable_thread_start(&thread, measure_stack, &bytes));
-    pthread_join(thread, NULL);
-    EXPECT_COMPARE(bytes, >=, 2 * 1024 * 1024);
-}
-
-/* The test of the stack runs first, because glibc would give it the large stack of an earlier thread. */
-SUITE_MAIN("base/portable", SUITE_CASE(thread_has_a_large_stack_where_the_default_is_small),
-           SUITE_CASE(posted_semaphore_is_taken_even_after_the_moment),
+SUITE_MAIN("base/portable", SUITE_CASE(posted_semaphore_is_taken_even_after_the_moment),
            SUITE_CASE(wait_lasts_until_the_moment_although_signals_come),
            SUITE_CASE(post_of_another_thread_ends_the_wait))

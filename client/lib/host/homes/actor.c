@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "base/text_hash.h"
+#include "base/thread.h"
 #include "base/utf8.h"
 #include "client/lib/host/homes/state.h"
 #include "rules/validate.h"
@@ -354,7 +355,9 @@ qvt_status host_post(struct host *host, const char *actor_type, const char *acto
     qvt_status status;
     pthread_mutex_lock(&host->lock);
     if (slot->phase == SLOT_ELSEWHERE || host->is_closing || !host_type_may_run(type)) {
+        const int cancel_state = thread_disable_cancel(); /* on_returned may have a cancellation point */
         status = refuse_letter(slot, actor_id, letter);
+        thread_restore_cancel(cancel_state);
     } else {
         status = accept_letter(slot, actor_id, letter);
     }
@@ -700,21 +703,41 @@ bool host_work(struct host *host)
     return has_worked;
 }
 
+/* The thread can be cancelled between two turns and while it waits, but not in a turn, whose actor would stay busy. */
+static void work_until_end(struct host *host)
+{
+    for (;;) {
+        const int cancel_state = thread_disable_cancel();
+        const bool has_worked = work_once(host);
+        thread_restore_cancel(cancel_state);
+
+        if (has_worked) {
+            pthread_testcancel();
+        } else if (host->is_ended) {
+            return;
+        } else {
+            pthread_cond_wait(&host->has_work, &host->lock);
+        }
+    }
+}
+
+/* A worker that is cancelled may leave work behind, so the others look for it. */
+static void remove_worker(void *data)
+{
+    struct host *host = data;
+    host->workers--;
+    pthread_cond_broadcast(&host->has_work);
+    pthread_mutex_unlock(&host->lock);
+}
+
 void host_serve(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     host->workers++;
 
-    for (;;) {
-        while (work_once(host)) {}
-        if (host->is_ended) {
-            break;
-        }
-        pthread_cond_wait(&host->has_work, &host->lock);
-    }
-
-    host->workers--;
-    pthread_mutex_unlock(&host->lock);
+    pthread_cleanup_push(remove_worker, host);
+    work_until_end(host);
+    pthread_cleanup_pop(true);
 }
 
 qvt_status qvt_homed_pack(qvt_homed_actor *shown, const qvt_homed_state *state)

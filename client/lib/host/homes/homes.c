@@ -380,7 +380,7 @@ static void report_reached(void *data, const char *actor_type, uint64_t target)
     if (wire_put_varint(ends, quark_version_v1_EndMovesRequest_reached_tag, target) != QVT_OK) {
         buf_deinit(ends);
     }
-    uv_async_send(&homes->wake);
+    loop_wake(&homes->wake);
 }
 
 /* host_driver.end_move: collects what send_ends sends. */
@@ -470,7 +470,7 @@ static void on_wake(uv_async_t *handle)
 static void wake(void *data)
 {
     struct homes *homes = data;
-    uv_async_send(&homes->wake);
+    loop_wake(&homes->wake);
 }
 
 static void record_answer(const struct call_counts *counts, struct host_outcome *outcome)

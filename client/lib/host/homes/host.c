@@ -498,10 +498,13 @@ void host_notify_held(struct host *host, const char *actor_type)
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         is_held[i] = type->slots[i].phase == SLOT_HELD && !host->is_closing;
     }
-    const qvt_held_slots held = {actor_type, is_held, host->lease_until_us};
+    qvt_held_slots held = {.actor_type = actor_type, .is_held = is_held, .lease_until_boot_us = host->lease_until_us};
     const bool is_ended = host->is_ended;
     pthread_mutex_unlock(&host->lock);
 
+    if (held.lease_until_boot_us != 0) {
+        held.lease_until_us = held.lease_until_boot_us - clock_suspended_us();
+    }
     if (!is_ended) {
         host->options.on_held(host->options.data, &held);
     }

@@ -5,13 +5,16 @@
  *
  * A callback may never return. So the silo's thread waits only until its deadline, and then gives up. After that, the
  * callback thread begins no callback, and the silo's thread makes the remaining ones. If the callback thread is still
- * stuck when the application frees the silo, it takes the silo over and frees it later. */
+ * stuck when the application frees the silo, it takes the silo over and frees it later.
+ *
+ * A callback runs with the signal mask of the thread that started the silo. With the library's mask, a child process of
+ * the callback would survive SIGTERM, and a profiler would get no samples. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/portable.h"
+#include "base/thread.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/fork_log.h"
 #include "client/lib/host/life/life.h"
@@ -25,13 +28,40 @@ static qvt_silo_report read_report(struct qvt_silo *silo)
     return report;
 }
 
-/* Calls on_progress with the report as it is. */
-static void notify_progress(struct qvt_silo *silo)
+/* --- the application's callbacks --- */
+
+/* Calls on_progress or on_end with the report as it is. The callback may be NULL. */
+static void call_with_report(struct qvt_silo *silo, void (*callback)(void *data, const qvt_silo_report *report))
 {
-    if (silo->options.on_progress != NULL) {
-        qvt_silo_report report = read_report(silo);
-        silo->options.on_progress(silo->options.data, &report);
+    if (callback == NULL) {
+        return;
     }
+
+    const qvt_silo_report report = read_report(silo);
+    sigset_t before;
+    thread_set_mask(&silo->program_mask, &before);
+    callback(silo->options.data, &report);
+    thread_set_mask(&before, NULL);
+}
+
+static void call_warm_up(struct qvt_silo *silo)
+{
+    if (silo->options.on_warm_up == NULL) {
+        return;
+    }
+
+    sigset_t before;
+    thread_set_mask(&silo->program_mask, &before);
+    silo->options.on_warm_up(silo->options.data);
+    thread_set_mask(&before, NULL);
+}
+
+static void call_deactivate(struct qvt_silo *silo, const qvt_actor_activity *actor, qvt_deactivation *deactivation)
+{
+    sigset_t before;
+    thread_set_mask(&silo->program_mask, &before);
+    silo->options.deactivate(silo->options.data, actor, deactivation);
+    thread_set_mask(&before, NULL);
 }
 
 /* --- deactivating actors --- */
@@ -162,12 +192,12 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
     }
 
     facts_begin_save(&silo->client->facts, &deactivation->save, deactivation->actor.actor_type);
-    silo->options.deactivate(silo->options.data, &deactivation->actor, deactivation);
+    call_deactivate(silo, &deactivation->actor, deactivation);
 
     if (!begin_progress(silo)) {
         return false;
     }
-    notify_progress(silo);
+    call_with_report(silo, silo->options.on_progress);
     end_progress(silo);
     return true;
 }
@@ -231,18 +261,16 @@ static void return_to_work(struct qvt_silo *silo)
 
 static void carry_out(struct qvt_silo *silo, enum callback_task task)
 {
-    const qvt_life_options *options = &silo->options;
-    if (task == TASK_WARM_UP && options->on_warm_up != NULL) {
-        options->on_warm_up(options->data);
+    if (task == TASK_WARM_UP) {
+        call_warm_up(silo);
     } else if (task == TASK_PROGRESS) {
-        notify_progress(silo);
+        call_with_report(silo, silo->options.on_progress);
     } else if (task == TASK_EMPTY) {
         empty_silo(silo);
     } else if (task == TASK_RETURN) {
         return_to_work(silo);
-    } else if (task == TASK_END && options->on_end != NULL) {
-        qvt_silo_report report = read_report(silo);
-        options->on_end(options->data, &report);
+    } else if (task == TASK_END) {
+        call_with_report(silo, silo->options.on_end);
     }
 }
 
@@ -278,7 +306,7 @@ static void *work(void *data)
 
 qvt_status callback_thread_start(struct qvt_silo *silo)
 {
-    silo->has_callback_thread = portable_thread_start(&silo->callback_thread, work, silo);
+    silo->has_callback_thread = thread_start(&silo->callback_thread, work, silo);
     return silo->has_callback_thread ? QVT_OK : QVT_UNAVAILABLE;
 }
 

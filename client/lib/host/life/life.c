@@ -12,10 +12,9 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/minmax.h"
 #include "qvt/actor_type.h"
 #include "base/check.h"
-#include "base/portable.h"
+#include "base/thread.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/error_log.h"
 #include "client/lib/core/fork_log.h"
@@ -208,7 +207,7 @@ static qvt_status prepare(qvt_silo *silo, const struct detached_program *program
     if (!silo->options.ignores_signals) {
         QVT_TRY(life_take_signals(silo, error));
     }
-    if (callback_thread_start(silo) != QVT_OK || !portable_thread_start(&silo->thread, silo_thread_run, silo)) {
+    if (callback_thread_start(silo) != QVT_OK || !thread_start(&silo->thread, silo_thread_run, silo)) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the system refuses a thread");
     }
     return QVT_OK;
@@ -285,19 +284,16 @@ static void release(qvt_silo *silo)
 
 static qvt_silo *new_silo(void)
 {
-    pthread_condattr_t monotonic;
     qvt_silo *silo = calloc(1, sizeof *silo);
     if (silo == NULL) {
         return NULL;
     }
 
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&silo->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    thread_cond_init(&silo->changed);
     pthread_mutex_init(&silo->lock, NULL);
     sem_init(&silo->wake, 0, 0);
 
+    (void)pthread_sigmask(SIG_SETMASK, NULL, &silo->program_mask);
     qvt_error_clear(&silo->error);
     atomic_store(&silo->phase, QVT_PHASE_JOINING);
     list_init(&silo->modules.node);
@@ -305,18 +301,10 @@ static qvt_silo *new_silo(void)
     return silo;
 }
 
-struct timespec life_moment(int64_t after_us)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    int64_t until_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000 + longer_of(after_us, 0);
-    return (struct timespec){(time_t)(until_us / 1000000), (long)(until_us % 1000000) * 1000};
-}
-
 /* Waits until the silo is ACTIVE, cannot become ACTIVE, or the time is over. */
 static qvt_status await_active(qvt_silo *silo, qvt_error *error)
 {
-    const struct timespec until = life_moment((int64_t)silo->options.start_timeout_ms * 1000);
+    const struct timespec until = thread_deadline((int64_t)silo->options.start_timeout_ms * 1000);
     int failed = 0;
     pthread_mutex_lock(&silo->lock);
     while (!silo->is_settled && failed == 0) {
@@ -351,8 +339,8 @@ static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, c
     return QVT_OK;
 }
 
-qvt_status life_start(qvt_silo **out, const qvt_life_options *given, const struct detached_program *program,
-                      qvt_error *error)
+static qvt_status start_silo(qvt_silo **out, const qvt_life_options *given, const struct detached_program *program,
+                             qvt_error *error)
 {
     qvt_life_options options = QVT_LIFE_OPTIONS_INIT;
     qvt_silo *silo = NULL;
@@ -374,8 +362,21 @@ qvt_status life_start(qvt_silo **out, const qvt_life_options *given, const struc
         qvt_silo_free(silo);
         return status;
     }
+
+    atomic_store(&silo->has_started, true);
     *out = silo;
     return QVT_OK;
+}
+
+qvt_status life_start(qvt_silo **out, const qvt_life_options *given, const struct detached_program *program,
+                      qvt_error *error)
+{
+    pthread_testcancel();
+
+    const int cancel_state = thread_disable_cancel();
+    const qvt_status status = start_silo(out, given, program, error);
+    thread_restore_cancel(cancel_state);
+    return status;
 }
 
 qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_error *error)
@@ -462,6 +463,23 @@ qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)
     return options_write(out, &report, sizeof report);
 }
 
+static void unlock_silo(void *data)
+{
+    qvt_silo *silo = data;
+    pthread_mutex_unlock(&silo->lock);
+}
+
+/* The thread may be cancelled here. */
+static void await_end(qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    pthread_cleanup_push(unlock_silo, silo);
+    while (!silo->is_ended) {
+        pthread_cond_wait(&silo->changed, &silo->lock);
+    }
+    pthread_cleanup_pop(true);
+}
+
 void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)
 {
     if (!runs_here(silo)) {
@@ -471,14 +489,12 @@ void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)
         return;
     }
 
-    pthread_mutex_lock(&silo->lock);
-    while (!silo->is_ended) {
-        pthread_cond_wait(&silo->changed, &silo->lock);
-    }
+    await_end(silo);
     if (report != NULL) {
+        pthread_mutex_lock(&silo->lock);
         *report = silo->report;
+        pthread_mutex_unlock(&silo->lock);
     }
-    pthread_mutex_unlock(&silo->lock);
 }
 
 /* In a forked process there is no thread to end, so this only restores the signal handlers. */
@@ -492,7 +508,9 @@ void qvt_silo_free(qvt_silo *silo)
         return;
     }
 
+    const int cancel_state = thread_disable_cancel();
     qvt_silo_stop(silo);
     pthread_join(silo->thread, NULL);
     release(silo);
+    thread_restore_cancel(cancel_state);
 }

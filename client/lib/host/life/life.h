@@ -5,9 +5,9 @@
 
 #include <pthread.h>
 #include <semaphore.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <sys/types.h>
-#include <time.h>
 
 #include "qvt/life.h"
 #include "base/table.h"
@@ -35,8 +35,11 @@ struct qvt_silo {
     bool joins_active; /* as detached_program.is_serving */
     struct module_listener modules;
     pthread_t thread;
-    sem_t wake; /* posted when something below changes; also by signal handlers */
-    pid_t pid;  /* the process whose signals the silo handles */
+    sem_t wake;              /* posted when something below changes; also by signal handlers */
+    pid_t pid;               /* the process whose signals the silo handles */
+    bool has_signals;        /* from life_take_signals to life_give_signals */
+    sigset_t program_mask;   /* the signal mask of the thread that has started the silo */
+    atomic_bool has_started; /* the application has got the silo from qvt_silo_start */
     atomic_bool is_stopping;
     atomic_bool is_signalled;
     atomic_bool is_hurried;         /* a second signal came, so the silo waits for no actor any more */
@@ -78,10 +81,8 @@ struct qvt_silo {
     struct table asked; /* qvt_deactivation, by key; the callback thread's alone */
 };
 
-/* The moment after_us from now, for waits by CLOCK_MONOTONIC. */
-struct timespec life_moment(int64_t after_us);
-
-/* A signal came: the first one stops the silo, the second one ends it without waiting for actors. Async-signal-safe. */
+/* A signal came that is no repeat. The first one stops the silo, and the second one ends it without waiting for actors.
+ * Async-signal-safe. */
 void life_signal(struct qvt_silo *silo);
 
 /* Frees the silo with its client. No other thread may still use it. */
@@ -128,6 +129,13 @@ void callback_thread_forget_actors(struct qvt_silo *silo);
 
 /* SIGTERM and SIGINT stop the silo from now on. FAILED_PRECONDITION: they stop another one. */
 QVT_MUST_CHECK qvt_status life_take_signals(struct qvt_silo *silo, qvt_error *error);
+
+/* Lets the calling thread receive the signals that the silo has taken, unless the program had blocked them at the
+ * start. So the silo still stops if the program later blocks them in all its own threads. */
+void life_receive_signals(const struct qvt_silo *silo);
+
+/* Passes the signals on to the program from now on, but still ignores the repeat of a stop. Call it before on_end. */
+void life_begin_last_callback(struct qvt_silo *silo);
 
 /* Puts back what handled the signals before, where the application has not replaced our handler. Afterwards no handler
  * uses the silo. */

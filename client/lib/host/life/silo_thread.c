@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/portable.h"
+#include "base/thread.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/tracker_error.h"
 #include "client/lib/host/homes/homes.h"
@@ -25,7 +26,7 @@
 /* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. */
 static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
 {
-    const struct timespec until = life_moment(until_us - monotonic_us());
+    const struct timespec until = thread_deadline(until_us - monotonic_us());
     return portable_sem_wait_until(&silo->wake, &until);
 }
 
@@ -613,11 +614,16 @@ static bool drain(qvt_silo *silo, int64_t until_us)
     return is_empty;
 }
 
-static void log_end_without_tracker(qvt_client *client, const char *silo_id)
+static void log_end_without_tracker(const qvt_silo *silo)
 {
-    const struct log log = log_of(client);
-    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
-              log_text("message", "it tries to unregister for some seconds more; a second signal ends it sooner"));
+    const char *message = "it tries to unregister for some seconds more";
+    if (silo->has_signals) {
+        message = "it tries to unregister for some seconds more; a second signal ends it sooner";
+    }
+
+    const struct log log = log_of(silo->client);
+    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo->copy->options.silo_id),
+              log_text("message", message));
 }
 
 static bool is_unanswered(qvt_status status)
@@ -650,7 +656,7 @@ static uint32_t serve_until_heard(qvt_silo *silo)
         return 0;
     }
 
-    log_end_without_tracker(silo->client, silo->copy->options.silo_id);
+    log_end_without_tracker(silo);
     return patience_ms;
 }
 
@@ -670,7 +676,7 @@ static void begin_draining(qvt_silo *silo)
     /* Half of the time is kept for saving the actors that cannot move. */
     close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
     if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
-        log_end_without_tracker(silo->client, silo->copy->options.silo_id);
+        log_end_without_tracker(silo);
     }
 }
 
@@ -719,9 +725,21 @@ static void leave(qvt_silo *silo)
     pthread_mutex_unlock(&silo->lock);
 }
 
+/* A silo may activate actors before it has registered. For example, it restarts during an outage of the tracker, and
+ * callers still know its address. */
+static void save_without_registration(qvt_silo *silo)
+{
+    enter_phase(silo, QVT_PHASE_DRAINING);
+    const bool is_empty = drain(silo, silo->deadline_us);
+
+    pthread_mutex_lock(&silo->lock);
+    silo->report.is_late = !is_empty;
+    pthread_mutex_unlock(&silo->lock);
+}
+
 static void end(qvt_silo *silo)
 {
-    life_give_signals(silo);
+    life_begin_last_callback(silo);
     homes_stop(silo->homes);
 
     pthread_mutex_lock(&silo->lock);
@@ -732,6 +750,8 @@ static void end(qvt_silo *silo)
 
     atomic_store(&silo->phase, QVT_PHASE_ENDED);
     callback_thread_do(silo, TASK_END);
+    thread_block_signals(NULL);
+    life_give_signals(silo);
     settle(silo, NULL);
 
     pthread_mutex_lock(&silo->lock);
@@ -743,6 +763,8 @@ static void end(qvt_silo *silo)
 void *silo_thread_run(void *data)
 {
     qvt_silo *silo = data;
+    life_receive_signals(silo);
+
     enter_phase(silo, QVT_PHASE_JOINING);
     bool is_joined = join_cluster(silo);
     if (is_joined && become_active(silo)) {
@@ -753,6 +775,8 @@ void *silo_thread_run(void *data)
     start_leave_deadline(silo);
     if (is_joined) {
         leave(silo);
+    } else if (atomic_load(&silo->has_started) && silo->options.deactivate != NULL) {
+        save_without_registration(silo);
     }
     end(silo);
     return NULL;

@@ -1,3 +1,4 @@
+#define _GNU_SOURCE /* syscall */
 #include "qvt/life.h"
 
 #include <sched.h>
@@ -5,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,7 +20,7 @@
 
 QVT_ACTOR_TYPE(DeclaredActor);
 
-enum { ACTORS = 30 };
+enum { ACTORS = 30, REPEAT_MS = 1000 /* an earlier signal only repeats the last one */ };
 
 /* What the callbacks were told; under the tracker's lock. */
 static char phases[128], order[1024];
@@ -347,6 +349,7 @@ static void deactivate_that_blocks_outlives_the_silo(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
+    virtual_time_sleep(REPEAT_MS);
     EXPECT_EQUAL(raise(SIGTERM), 0);
 
     qvt_silo_free(blocked.silo);
@@ -418,6 +421,7 @@ static void second_signal_ends_the_wait_for_actors(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
+    virtual_time_sleep(REPEAT_MS);
     EXPECT_EQUAL(raise(SIGTERM), 0);
 
     qvt_silo_wait(silo, &report);
@@ -429,6 +433,54 @@ static void second_signal_ends_the_wait_for_actors(void)
     qvt_silo_free(silo);
     qvt_deactivation_done(kept[0], QVT_OK);
     fake_rpc_await_end();
+    qvt_activity_free(scene.life.activity);
+}
+
+static void repeated_signal_does_not_end_the_wait_for_actors(void)
+{
+    static const char *const ids[] = {"slow"};
+    struct scene scene;
+    qvt_silo_report report;
+    prepare(&scene);
+    keeps = true;
+    scene.life.activity = activity_with(ids, 1);
+    scene.life.deactivate = deactivate;
+    qvt_silo *silo = start(&scene);
+
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+    virtual_time_sleep(REPEAT_MS - 1);
+    EXPECT_EQUAL(raise(SIGINT), 0);
+    virtual_time_sleep(5000);
+
+    EXPECT_EQUAL_FATAL(qvt_silo_phase(silo), QVT_PHASE_DRAINING);
+    pthread_mutex_lock(&tracker.lock);
+    qvt_deactivation *slow = kept[0];
+    pthread_mutex_unlock(&tracker.lock);
+    qvt_deactivation_done(slow, QVT_OK);
+    qvt_silo_wait(silo, &report);
+    CU_ASSERT_FALSE(report.is_late);
+    EXPECT_EQUAL(report.deactivated, 1);
+
+    qvt_silo_free(silo);
+    qvt_activity_free(scene.life.activity);
+}
+
+static void silo_that_never_registered_saves_its_actors(void)
+{
+    static const char *const ids[] = {"early"};
+    struct scene scene;
+    prepare(&scene);
+    scene.life.activity = activity_with(ids, 1);
+    scene.life.deactivate = deactivate;
+    scene.life.start_timeout_ms = 20;
+    tracker.register_status = QVT_UNAVAILABLE;
+    qvt_silo *silo = start(&scene);
+    CU_ASSERT(qvt_silo_may_activate(silo));
+
+    qvt_silo_free(silo);
+    EXPECT_TEXT(phases, "JD");
+    EXPECT_EQUAL(last.deactivated, 1);
+    CU_ASSERT_FALSE(last.is_late || last.is_unregistered);
     qvt_activity_free(scene.life.activity);
 }
 
@@ -712,6 +764,87 @@ static void handler_put_back_after_the_silo_ended_passes_the_signal_on(void)
     set_handler(SIGTERM, SIG_DFL, NULL);
 }
 
+/* The calling thread gets a SIGTERM that names the parent process as its sender. */
+static void receive_from_another_process(void)
+{
+    siginfo_t info = {.si_signo = SIGTERM, .si_code = SI_QUEUE};
+    info.si_pid = getppid();
+    EXPECT_EQUAL(syscall(SYS_rt_tgsigqueueinfo, getpid(), syscall(SYS_gettid), SIGTERM, &info), 0);
+}
+
+static void end_with_a_repeat(void *data, const qvt_silo_report *report)
+{
+    (void)data, (void)report;
+    receive_from_another_process();
+}
+
+static void end_with_a_later_signal(void *data, const qvt_silo_report *report)
+{
+    (void)data, (void)report;
+    virtual_time_sleep(REPEAT_MS);
+    receive_from_another_process();
+}
+
+static void end_with_an_own_signal(void *data, const qvt_silo_report *report)
+{
+    (void)data, (void)report;
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+}
+
+static void only_a_repeat_is_kept_from_the_program_during_on_end(void)
+{
+    static const struct {
+        void (*on_end)(void *data, const qvt_silo_report *report);
+        int passed_on;
+    } rows[] = {{end_with_a_repeat, 0}, {end_with_a_later_signal, 1}, {end_with_an_own_signal, 1}};
+
+    FOR_EACH_ROW(i, rows) {
+        struct scene scene;
+        prepare(&scene);
+        scene.life.on_end = rows[i].on_end;
+        atomic_store(&own_signals, 0);
+        replaced.sa_handler = SIG_DFL;
+        set_handler(SIGTERM, on_own_signal, NULL);
+        qvt_silo *silo = start(&scene);
+
+        EXPECT_EQUAL(raise(SIGTERM), 0);
+        qvt_silo_wait(silo, NULL);
+        EXPECT_EQUAL(atomic_load(&own_signals), rows[i].passed_on);
+        expect_handler(SIGTERM, on_own_signal);
+        expect_handler(SIGINT, SIG_DFL);
+
+        qvt_silo_free(silo);
+        set_handler(SIGTERM, SIG_DFL, NULL);
+    }
+}
+
+static qvt_silo *successor;
+
+static void start_successor(void *data, const qvt_silo_report *report)
+{
+    struct scene *scene = data;
+    (void)report;
+    scene->life.on_end = on_end;
+    successor = start(scene);
+}
+
+static void silo_that_starts_during_on_end_keeps_the_signals(void)
+{
+    struct scene scene;
+    prepare(&scene);
+    scene.life.on_end = start_successor;
+    scene.life.data = &scene;
+    qvt_silo *silo = start(&scene);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+    qvt_silo_free(silo);
+
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+    qvt_silo_wait(successor, NULL);
+    qvt_silo_free(successor);
+    EXPECT_EQUAL(ended, 1);
+    expect_handler(SIGTERM, SIG_DFL);
+}
+
 static atomic_bool is_loading, is_forked;
 
 /* Runs under the lock of the modules, and gives the other thread's fork time to come between. */
@@ -782,4 +915,8 @@ SUITE_MAIN("client/life", SUITE_CASE(types_of_a_library_loaded_in_an_outage_are_
            SUITE_CASE(types_of_a_library_loaded_in_the_warm_up_are_there_when_the_silo_is_active),
            SUITE_CASE(process_forked_while_a_library_is_loaded_can_read_the_types),
            SUITE_CASE(handler_that_the_application_installs_later_stays),
-           SUITE_CASE(handler_put_back_after_the_silo_ended_passes_the_signal_on))
+           SUITE_CASE(handler_put_back_after_the_silo_ended_passes_the_signal_on),
+           SUITE_CASE(repeated_signal_does_not_end_the_wait_for_actors),
+           SUITE_CASE(silo_that_never_registered_saves_its_actors),
+           SUITE_CASE(only_a_repeat_is_kept_from_the_program_during_on_end),
+           SUITE_CASE(silo_that_starts_during_on_end_keeps_the_signals))
