@@ -28,6 +28,7 @@ target_sources(qvtctl_parts PRIVATE
     haproxy/drop_detector.c
     haproxy/files.c
     haproxy/listener.c
+    haproxy/log_relay.c
     haproxy/names.c
     haproxy/placeholders.c
     haproxy/request_log.c

@@ -17,18 +17,19 @@
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/session.h"
 #include "qvtctl/proxy/haproxy/files.h"
+#include "qvtctl/proxy/haproxy/log_relay.h"
 
 bool child_init(struct child *child, struct haproxy_config *config)
 {
     child->config = config;
-    return run_folder_init(&child->folder, config) && child_prepare(child);
+    return run_folder_init(&child->folder, config) && log_relay_start() && child_prepare(child);
 }
 
 /* Sets argv[0]. Debian has HAProxy in /usr/sbin, which is not in the PATH of ordinary users. */
 static bool run_haproxy(struct process *process, char **argv, int output)
 {
     static char programs[][sizeof "/usr/sbin/haproxy"] = {"haproxy", "/usr/sbin/haproxy"};
-    const int streams[3] = {STDIN_FILENO, output, STDERR_FILENO};
+    const int streams[3] = {STDIN_FILENO, output, log_relay_descriptor()};
     int failure = ENOENT;
     for (size_t i = 0; i < 2 && failure != 0; i++) {
         argv[0] = programs[i];
@@ -110,12 +111,14 @@ static bool check_config(char *path)
     char *argv[] = {NULL, (char[]){"-c"}, (char[]){"-f"}, path, NULL};
     struct process process = {.pid = 0};
     int status = -1;
-    if (!run_haproxy(&process, argv, STDERR_FILENO)) {
+    if (!run_haproxy(&process, argv, log_relay_descriptor())) {
         return false;
     }
 
     (void)waitpid(process.pid, &status, 0);
     process_end(&process);
+    log_relay_catch_up();
+
     if (status != 0) {
         (void)report(EXIT_REFUSED, "--run: HAProxy refuses the configuration; its own lines above say why");
     }
@@ -183,7 +186,7 @@ void child_start(struct child *child, bool takes_over)
     }
     argv[takes_over ? WORDS + child->count : PLAIN_WORDS] = NULL;
 
-    if (run_haproxy(&child->processes[child->count], argv, child->log != 0 ? child->log : STDERR_FILENO)) {
+    if (run_haproxy(&child->processes[child->count], argv, child->log != 0 ? child->log : log_relay_descriptor())) {
         child->last_pid = child->processes[child->count++].pid;
     }
 }
@@ -194,6 +197,7 @@ void child_reap(struct child *child)
 
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        log_relay_catch_up();
         for (size_t i = 0; i < child->count; i++) {
             if (child->processes[i].pid == pid) {
                 report_notice("%s has ended with exit code %d",
@@ -219,6 +223,7 @@ void child_deinit(struct child *child)
         const pid_t pid = child->processes[0].pid;
         end_process(child, 0);
         (void)waitpid(pid, NULL, 0);
+        log_relay_catch_up();
     }
 
     if (child->log != 0) {

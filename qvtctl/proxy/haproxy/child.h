@@ -19,7 +19,7 @@ struct child {
     int log;            /* the descriptor of the access log, or 0 */
 };
 
-/* Calls run_folder_init and child_prepare. */
+/* Calls run_folder_init, log_relay_start and child_prepare. */
 bool child_init(struct child *child, struct haproxy_config *config);
 
 /* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported

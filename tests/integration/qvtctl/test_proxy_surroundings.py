@@ -55,6 +55,24 @@ class UnreadLog(ProxyCase):
         proxy.terminate()
         self.assertEqual(DONE, proxy.wait(PATIENCE_S))
 
+    def test_its_own_haproxy_serves_and_reloads(self):
+        """HAProxy writes a message when it checks its configuration, and when a server comes or goes."""
+        self.server, self.port = self.serve(), harness.free_port()
+        log = FullPipe(self)
+        proxy = self.spawn("route", "haproxy", "Order", "--run", f"--listen=127.0.0.1:{self.port}", "--timeout=1m",
+                           stderr=log.writer)
+
+        for silo_id in "abc":
+            self.add(silo_id)
+            until(lambda: is_open(self.port) and self.get("x") == silo_id, what=f"an answer of {silo_id}")
+            self.ctl("silo", "unregister", silo_id)
+            proxy.send_signal(signal.SIGHUP)
+
+        text = log.read_again()
+        proxy.terminate()
+        self.assertEqual(DONE, proxy.wait(PATIENCE_S))
+        self.assertRegex(text.result(PATIENCE_S), r"(?m)^\[(NOTICE|WARNING)\]")
+
 
 if __name__ == "__main__":
     harness.main()
