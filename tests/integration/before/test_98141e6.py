@@ -266,7 +266,10 @@ class Overflow(Case):
             qvtctl(TODAY, today, "silo", "unregister", f"old-{number}")
         until(lambda: type_state(today).get("rollout") == OVERFLOW)
 
+        # The others notice an old tracker when it writes. An idle one writes only the tick, and skips even that if its
+        # checks always come within 100 ms after another tracker's. This write changes nothing about Order.
         old = self.run_tracker(BEFORE, redis.url)
+        qvtctl(BEFORE, old, "policy", "set", "Other", "--mode", "major")
         until(lambda: "rollout" not in type_state(today))
         # The size shows that the tracker has looked at the silos again.
         qvtctl(TODAY, today, "silo", "unregister", "new-0")
