@@ -2,6 +2,7 @@
  * A scene prints a line when it has reached a step, and reads a line where the test must act first. */
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -95,6 +96,19 @@ static void plain_client(void)
 
     await_test();
     qvt_client_free(client);
+}
+
+/* Replaces the C library's function, so that a look-up of this one name never ends. */
+__attribute__((visibility("default"))) int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
+                                                       struct addrinfo **out)
+{
+    while (strcmp(name, "slow.invalid") == 0) {
+        pause();
+    }
+
+    int (*look_up)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+    *(void **)&look_up = dlsym(RTLD_NEXT, "getaddrinfo");
+    return look_up(name, port, hints, out);
 }
 
 static void plain_silo(void)

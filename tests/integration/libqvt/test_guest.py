@@ -93,6 +93,10 @@ class Signals(Guest):
         self.expect("up")
         self.expect_threads(documented_signals("background"))
 
+    def test_a_look_up_has_the_thread_of_the_page(self):
+        self.play("client", QVT_ENDPOINTS="slow.invalid:7070")
+        self.expect_threads(documented_signals("background", "look-up"))
+
     def test_a_silo_has_the_threads_of_the_page_and_its_descriptors_close_at_exec(self):
         self.play("silo")
         self.expect("up")
