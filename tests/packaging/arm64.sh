@@ -21,6 +21,8 @@ unpack() {
     find "$sysroot/usr/lib" -lname '/*' | while read -r link; do
         ln -sfn "$sysroot$(readlink "$link")" "$link"
     done
+    # qemu would open these devices in place of the machine's, and their /dev/ptmx makes no terminals.
+    rm -rf "${sysroot:?}/dev"
     # Programs name their loader below /lib, and Debian 13 has it below /usr/lib.
     [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"
     echo "$release $packages" >"$sysroot/unpacked"
