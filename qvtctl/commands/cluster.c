@@ -148,13 +148,32 @@ static void add_count(struct text_table *table, const char *name, uint32_t count
     table_add_styled(table, count > 0 ? style : STYLE_PLAIN, "%u", (unsigned)count);
 }
 
-static void add_age(struct text_table *table, const Google__Protobuf__Duration *age)
+/* The tracker reports a silent store as critical. The same kind is a warning while it recovers from a loss of data. */
+static bool has_just_lost_data(const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
-    char room[24];
-    if (age != NULL) {
-        table_add_text(table, "age");
-        table_add_styled(table, STYLE_WARNING, "%s: the store is out of reach or refuses", show_duration(age, room));
+    for (size_t i = 0; i < answer->n_problems; i++) {
+        const Quark__Version__V1__Problem *problem = answer->problems[i];
+        if ((int)problem->kind == PROBLEM_KIND_STORE_SILENT) {
+            return (int)problem->severity == SEVERITY_WARNING;
+        }
     }
+    return false;
+}
+
+static void add_age(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
+{
+    if (answer->age == NULL) {
+        return;
+    }
+
+    const char *cause = "the store is out of reach or refuses";
+    if (has_just_lost_data(answer)) {
+        cause = "the store has lost data";
+    }
+
+    char room[24];
+    table_add_text(table, "age");
+    table_add_styled(table, STYLE_WARNING, "%s: %s", show_duration(answer->age, room), cause);
 }
 
 static void add_expiry(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
@@ -245,7 +264,7 @@ static void add_all_problems(struct text_table *table, const Quark__Version__V1_
 static void add_cluster_facts(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)
 {
     add_position(table, answer->position);
-    add_age(table, answer->age);
+    add_age(table, answer);
 
     for (size_t i = 0; i < answer->n_silos; i++) {
         char room[12];

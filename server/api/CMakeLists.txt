@@ -49,6 +49,7 @@ qvt_library(qvt_api
         problems/remedies.c
         problems/rollouts.c
         problems/silos.c
+        problems/store.c
         problems/types.c
         watch/filter.c
         watch/grpc.c

@@ -119,6 +119,32 @@ void api_log_store_state(struct api *api)
     }
 }
 
+static void log_disk_state(struct api *api)
+{
+    const struct log *log = api->options.log;
+    const struct store_disk *disk = store_disk(api->options.store);
+
+    if (disk->hung_s > 0 && api->logged_disk.hung_s == 0) {
+        log_write(log, LOG_ERROR, "store hangs", log_uint("seconds", disk->hung_s),
+                  log_text("why", "the disk of the database does not answer, so the tracker can change nothing"));
+    } else if (disk->hung_s == 0 && api->logged_disk.hung_s > 0) {
+        log_write(log, LOG_INFO, "store no longer hangs", log_uint("seconds", api->logged_disk.hung_s));
+    }
+
+    if (disk->deleted != NULL && api->logged_disk.deleted == NULL) {
+        log_write(log, LOG_ERROR, "store deleted", log_text("file", disk->deleted),
+                  log_text("advice", "run qvtctl snapshot save for each cluster before the tracker stops"));
+    }
+    api->logged_disk = *disk;
+}
+
+/* The turn lets the driver update the health of the gRPC port. */
+static void on_disk_change(void *api)
+{
+    log_disk_state(api);
+    api_wake(api);
+}
+
 static void log_exchange_state(struct cluster *cluster)
 {
     const struct log *log = cluster->api->options.log;
@@ -294,8 +320,10 @@ static bool is_store_reachable(const struct api *api)
 
 bool api_is_writable(const struct api *api)
 {
-    const bool refuses = refuses_until_us(api) > 0 || store_append_refusal(api->options.store)[0] != '\0';
-    return api_ready(api, NULL) == QVT_OK && !refuses && is_store_reachable(api);
+    const struct store *store = api->options.store;
+    const bool refuses = refuses_until_us(api) > 0 || store_append_refusal(store)[0] != '\0';
+    const bool hangs = store_disk(store)->hung_s > 0;
+    return api_ready(api, NULL) == QVT_OK && !refuses && !hangs && is_store_reachable(api);
 }
 
 static void count_holders(struct holder_counts *holders, const struct mirror *mirror)
@@ -342,6 +370,10 @@ static void check_loading_clusters(struct api *api)
         break;
     }
 
+    if (api->fault.status != QVT_OK) {
+        api->has_failed = true;
+        store_abandon(api->options.store, &api->fault);
+    }
     if (api->listed || api->fault.status != QVT_OK) {
         api->ready = api->fault.status == QVT_OK;
         api->options.observer.on_ready(api->options.observer.data, &api->fault);
@@ -416,7 +448,7 @@ void api_turn(struct api *api)
     clusters_end_turn(api, now_us);
     slow_reads_turn(api);
 
-    if (!api->ready) {
+    if (!api->ready && !api->has_failed) {
         check_loading_clusters(api);
     }
 }
@@ -476,6 +508,7 @@ qvt_status api_new(struct api **out, const struct api_options *options)
     }
 
     name_tracker(api);
+    store_watch_disk(options->store, on_disk_change, api);
     *out = api;
     list_clusters(api);
     return QVT_OK;
@@ -518,6 +551,7 @@ void api_close(struct api *api, void (*on_closed)(void *data), void *data)
         api->closing++;
     }
 
+    store_watch_disk(api->options.store, NULL, NULL);
     api_drain(api);
     cluster_lists_settle(api, &error);
     slow_reads_refuse(api, &error);

@@ -121,6 +121,7 @@ struct api_metrics {
 /* Borrowed, valid as long as the API. */
 const struct api_metrics *api_metrics(const struct api *api);
 const struct store_metrics *api_store_metrics(const struct api *api);
+const struct store_disk *api_store_disk(const struct api *api);
 
 /* A call that has ended, over gRPC or HTTP. */
 struct api_call {
@@ -151,7 +152,8 @@ struct api_cluster {
     size_t leases;
     size_t watchers;
     uint64_t silos_expired; /* since this tracker started */
-    uint32_t age_ms;        /* 0: the store answers */
+    uint32_t age_ms;        /* how old the answers are; 0: they are current */
+    bool is_recovering;     /* the store answers, and age_ms is above 0 only because it has lost data */
     const char *refusal;    /* as store_refusal */
     struct replica_expiry_delay expiry_delay;
     struct mirror_home_counts slots;

@@ -88,17 +88,19 @@ struct api {
     uint64_t visits;      /* how many turns clusters had */
     struct api_metrics metrics;
 
-    bool listing;  /* the store is being asked for its clusters */
-    bool listed;   /* the store has listed its clusters */
-    bool ready;    /* the listed clusters are loaded */
-    bool draining; /* no new watches */
+    bool listing;    /* the store is being asked for its clusters */
+    bool listed;     /* the store has listed its clusters */
+    bool ready;      /* the listed clusters are loaded */
+    bool draining;   /* no new watches */
+    bool has_failed; /* the observer has got `fault` */
     bool turn_wanted;
     qvt_error fault;   /* why a cluster could not be loaded; OK: there is no fault */
     int64_t list_us;   /* when to ask again, because other replicas create clusters too; INT64_MAX: never */
     int64_t listed_us; /* when the store last listed its clusters */
     struct outage list_outage;
-    bool store_fails;    /* the log says that the store refuses writes */
-    bool foreign_logged; /* the log says that the store has invalid names of clusters */
+    bool store_fails;              /* the log says that the store refuses writes */
+    struct store_disk logged_disk; /* what the log says of the store's disk */
+    bool foreign_logged;           /* the log says that the store has invalid names of clusters */
 
     uint64_t finds_placed; /* finds that were answered, but not from the cache */
     uint64_t finds_seen;   /* all finds until the last call of api_found_us */

@@ -172,6 +172,7 @@ void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out
         .slots = mirror_count_homes(mirror),
     };
 
+    out->is_recovering = out->age_ms > 0 && replica_mirror_age_ms(cluster->replica) == 0;
     count_rollouts(mirror, out);
     count_drains(mirror, out);
     for (size_t cursor = 0; conflicts_next_contested(cluster, &cursor) != NULL;) {
@@ -214,6 +215,11 @@ const struct api_metrics *api_metrics(const struct api *api)
 const struct store_metrics *api_store_metrics(const struct api *api)
 {
     return store_metrics(api->options.store);
+}
+
+const struct store_disk *api_store_disk(const struct api *api)
+{
+    return store_disk(api->options.store);
 }
 
 /* ---- callers ---- */

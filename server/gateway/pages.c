@@ -62,13 +62,13 @@ struct readiness {
     const char *message; /* "" : none */
     uint32_t age_ms;     /* the highest age among the clusters */
     const char *refusal; /* why the store renews no leases for a degraded cluster; NULL: it refuses none */
+    bool is_unreachable; /* the store does not answer for some cluster */
     size_t total;
     size_t ready;
 };
 
-static struct readiness judge_readiness(const struct gateway *gateway, qvt_error *error)
+static struct readiness survey_clusters(const struct api *api)
 {
-    const struct api *api = gateway->options.api;
     struct readiness readiness = {.status = "ready", .message = "", .total = api_cluster_count(api)};
     for (size_t i = 0; i < readiness.total; i++) {
         struct api_cluster cluster;
@@ -77,10 +77,20 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
             readiness.ready++;
         }
         readiness.age_ms = max_u32(cluster.age_ms, readiness.age_ms);
+        if (cluster.age_ms > 0 && !cluster.is_recovering) {
+            readiness.is_unreachable = true;
+        }
         if (cluster.age_ms > 0 && cluster.refusal[0] != '\0') {
             readiness.refusal = cluster.refusal;
         }
     }
+    return readiness;
+}
+
+static struct readiness judge_readiness(const struct gateway *gateway, qvt_error *error)
+{
+    const struct api *api = gateway->options.api;
+    struct readiness readiness = survey_clusters(api);
 
     if (gateway->leaving) {
         readiness.status = "draining";
@@ -92,9 +102,15 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
         (void)qvt_error_set(error, QVT_UNAVAILABLE, NULL, "this tracker cannot renew leases. %s", readiness.refusal);
         readiness.status = "degraded";
         readiness.message = error->message;
-    } else if (readiness.age_ms > 0) {
+    } else if (readiness.is_unreachable) {
         readiness.status = "degraded";
         readiness.message = "the store is out of reach; answers say how old they are";
+    } else if (readiness.age_ms > 0) {
+        readiness.status = "degraded";
+        readiness.message = "the store has lost data; finds use the last known silos until these have registered again";
+    } else if (api_store_disk(api)->hung_s > 0) {
+        readiness.status = "degraded";
+        readiness.message = "the disk of the database hangs; finds go on, but nothing can be changed";
     }
     return readiness;
 }
@@ -171,8 +187,8 @@ static void answer_readiness(struct request *request, bool for_writes)
                    "application/json", &body);
 }
 
-/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is unreachable or renews no
- * leases. Otherwise 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns
+/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store has a fault or has lost
+ * data. Otherwise 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns
  * which of them are the reason. */
 static void serve_readiness(struct request *request)
 {

@@ -43,6 +43,7 @@ qvt_library(qvt_store
         redis/values.c
         sqlite/file.c
         sqlite/log.c
+        sqlite/monitor.c
         sqlite/saved.c
         sqlite/sqlite.c
         store.c

@@ -12,7 +12,8 @@ CONTRACT = "proto/quark/version/v1/version_tracker.proto"
 TESTS = "tests/integration/qvtctl/test_advice.py"
 
 # These kinds print no command, not even one that shows details.
-WITHOUT_COMMAND = {"UNSPECIFIED", "STORE_SILENT", "STORE_REFUSES_WRITES", "ZONE_LOST", "PROXY_SILENT", "ALL_CHECKS_FAIL"}
+WITHOUT_COMMAND = {"UNSPECIFIED", "STORE_SILENT", "STORE_REFUSES_WRITES", "STORE_HANGS", "ZONE_LOST", "PROXY_SILENT",
+                   "ALL_CHECKS_FAIL"}
 
 
 def find_untested_kinds(root: Path) -> list[str]:

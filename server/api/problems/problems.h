@@ -115,6 +115,14 @@ bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *s
 /* Whether the failing silo may be drained. At least half of the silos like it must be left, to take its load. */
 bool remedies_may_drain(struct problems *problems, const struct mirror_silo *silo);
 
+/* ---- store.c ---- */
+
+/* Finds out whether the store does not answer, refuses writes, hangs, or was deleted. */
+void problems_of_store(struct problems *problems);
+
+/* Finds out whether the store has lost its data. Call this after problems_of_types, which decides its severity. */
+void problems_of_lost_store(struct problems *problems);
+
 /* ---- builds.c ---- */
 
 /* Finds the problems with the builds of one service, or with the versions of one actor type. */

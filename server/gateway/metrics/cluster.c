@@ -66,7 +66,7 @@ static void write_silos(struct prometheus *prometheus, const struct api_cluster 
 static void write_ages(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_cluster_age_seconds", PROMETHEUS_GAUGE,
-                      "How old answers are while the store is out of reach, else 0.");
+                      "How old answers are while the store is out of reach or has just lost data, else 0.");
     for (size_t i = 0; i < count; i++) {
         prometheus_time_us(prometheus, PROMETHEUS_LABELS({"cluster", clusters[i].name}),
                            (uint64_t)clusters[i].age_ms * 1000);

@@ -507,14 +507,32 @@ qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *
  * node that the slot comes from, that one sends us here again. */
 enum { ASKING_MS = 1000 };
 
+/* A new connection sends its first commands within this time. */
+enum { FIRST_COMMANDS_MS = 1000 };
+
 static void on_open(void *data)
 {
-    conn_greet(data);
+    struct redis_conn *conn = data;
+    conn->opened_ms = uv_now(conn->options.loop);
+    conn_greet(conn);
 }
 
+/* Redis answers a command that it does not know with an error. twemproxy closes the connection instead. */
 static void on_lost(void *data, const char *why)
 {
-    conn_fail(data, why);
+    struct redis_conn *conn = data;
+    const bool is_new = uv_now(conn->options.loop) - conn->opened_ms < FIRST_COMMANDS_MS;
+    if (!is_new || list_is_empty(&conn->requests)) {
+        conn_fail(conn, why);
+        return;
+    }
+
+    char explained[QVT_ERROR_MESSAGE_MAX];
+    (void)snprintf(explained, sizeof explained,
+                   "%s, before it had answered the first commands. If it is a proxy such as twemproxy, connect to "
+                   "Redis itself, because the tracker needs commands that such proxies lack",
+                   why);
+    conn_fail(conn, explained);
 }
 
 _Static_assert(REDIS_ADDRESSES_MAX <= TLS_ALIASES_MAX, "each host of the URL can be an alias");

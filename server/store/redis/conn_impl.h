@@ -26,6 +26,7 @@ struct redis_conn {
     uv_timer_t timer;             /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
     struct net_lookup *lookup;    /* resolves the target; NULL: no look-up is under way */
     struct sockaddr_storage peer; /* the address of the stream */
+    uint64_t opened_ms;           /* when the stream was opened */
     uint32_t pause_ms;
     uint32_t next;                 /* which of the URL's addresses to try */
     uint32_t url_tries;            /* how many of them it has tried since one was admitted, with this attempt */

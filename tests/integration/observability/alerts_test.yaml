@@ -471,6 +471,33 @@ tests:
           - {labels: 'ALERTS{alertname="QvtCurrentBuildUnreached", alertstate="firing", cluster="default", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtStoreLost", alertstate="firing", cluster="blue", severity="critical"}', value: 1}
 
+  - name: one disk hangs, and another database is deleted
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_store_hung_seconds{instance="a"}
+        values: 0 0 10+10x58
+      - series: qvt_store_deleted{instance="a"}
+        values: 0x60
+      - series: qvt_problems{instance="a", cluster="default", kind="STORE_HANGS", severity="critical"}
+        values: _ _ 1x58
+      - series: qvt_store_hung_seconds{instance="b"}
+        values: 0x60
+      - series: qvt_store_deleted{instance="b"}
+        values: 0 0 1x58
+      - series: qvt_problems{instance="b", cluster="default", kind="STORE_DELETED", severity="critical"}
+        values: _ _ 1x58
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10s
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtStoreHangs", alertstate="firing", instance="a", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtStoreDeleted", alertstate="firing", instance="b", severity="critical"}', value: 1}
+
   - name: one certificate ends in 6 days, and another in 8
     interval: 10s
     input_series:

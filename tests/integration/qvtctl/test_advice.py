@@ -3,6 +3,7 @@
 
 The test of a kind of problem has that kind's name. tools/lint/advice.py fails if one is missing."""
 
+import contextlib
 import re
 import time
 from pathlib import Path
@@ -567,6 +568,39 @@ class Homes(homes_case.HomesCase, AdviceCase):
         self.give_up(pb.MOVE_FAILURE_UNREACHABLE)
         self.follow_status("LINK_BLOCKED")
         self.assertIn("blocked", self.follow(self.output_of(self.move), "homes"))
+
+
+class DeletedDatabase(AdviceCase):
+    def test_store_deleted(self):
+        self.delete_and_follow_advice("qvt.db*")
+
+    def test_only_the_wal_file_is_deleted(self):
+        self.delete_and_follow_advice("qvt.db-wal")
+
+    def delete_and_follow_advice(self, files):
+        self.server = self.serve(store=self.sqlite())
+        self.enterContext(contextlib.chdir(self.folder))
+        self.do("policy set --mode backward")
+        self.build("v1", "a", "b", version="1.1.0")
+        self.build("bad", version="1.1.0")
+        self.do("rollout rollback orders")
+        self.do("silo cordon b")
+        for path in Path(self.folder).glob(files):
+            path.unlink()
+
+        problem = self.problem("STORE_DELETED", "critical")
+        self.do("policy set Late --mode minor")
+        self.paste(problem["command"])
+        self.server.restart()
+        [restore] = re.findall("`(.*?)`", problem["text"])
+        self.paste(restore)
+
+        self.build("bad", version="1.1.0")
+        self.build("v1", "a", "b", version="1.1.0")
+        self.call()
+        self.assertEqual({"a"}, set(self.caller.next_picks()))
+        self.assertIn("Late", self.do("policy list"))
+        self.assertEqual([], self.problems("STORE_DELETED"))
 
 
 class Backups(AdviceCase):

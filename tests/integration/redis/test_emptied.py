@@ -118,6 +118,14 @@ class TestEmptied(redis_harness.TestCase):
         self.assertNotIn("age", register(self.knowing, "free"))
         self.assertNotIn("age", self.knowing.curl("GET", f"/v1/silos{LINEARIZABLE}").json)
 
+    def test_the_age_after_a_loss_is_not_blamed_on_an_outage(self):
+        self.redis.cli("FLUSHALL")
+        self.come_back()
+        ready = self.knowing.curl("GET", "/readyz")
+        self.assertEqual((200, "degraded"), (ready.status, ready.json["status"]))
+        self.assertIn("has lost data", ready.json["message"])
+        self.assertRegex(harness.qvtctl("status", server=self.knowing).stdout, r"(?m)^age .*: the store has lost data$")
+
     def test_a_reset_on_purpose_stays_empty(self):
         harness.qvtctl("store", "reset", "--yes", "--redis", self.redis.address, check=True, timeout_s=None)
         self.come_back()

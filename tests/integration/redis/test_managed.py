@@ -3,6 +3,8 @@
 
 import itertools
 import re
+import subprocess
+from pathlib import Path
 
 from imports import harness
 import redis_harness
@@ -28,6 +30,17 @@ class TestManaged(redis_harness.TestCase):
 
     def inspect(self, *args):
         return harness.qvtctl("store", "inspect", "silo/s1", *args)
+
+    def test_behind_twemproxy_the_log_says_what_to_do(self):
+        redis, port = self.use(RedisServer()), harness.free_port()
+        configuration = Path(self.folder, "twemproxy.yml")
+        configuration.write_text(f"pool:\n  listen: 127.0.0.1:{port}\n  redis: true\n  servers:\n   - {redis.address}:1\n")
+        proxy = subprocess.Popen(["/usr/sbin/nutcracker", "--conf-file", configuration, "--output", "/dev/null",
+                                  "--stats-addr", "127.0.0.1", "--stats-port", str(harness.free_port())])
+        self.addCleanup(proxy.wait)
+        self.addCleanup(proxy.kill)
+
+        self.expect_in_log(f"redis://127.0.0.1:{port}", "redis connection lost.*twemproxy, connect to Redis itself")
 
     def test_errors_that_redis_6_2_wraps(self):
         redis = self.use(RedisServer())

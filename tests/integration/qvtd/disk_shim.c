@@ -1,0 +1,34 @@
+/* A library for LD_PRELOAD that makes the disk slow, or lets it hang. While the file that DISK_SLOW names exists, each
+ * sync takes 3 s. While the file that DISK_HANGS names exists, no sync returns. */
+#define _GNU_SOURCE /* syscall */
+#include <stdbool.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static bool is_switched_on(const char *variable)
+{
+    const char *path = getenv(variable);
+    return path != NULL && access(path, F_OK) == 0;
+}
+
+static int sync_late(long system_call, int fd)
+{
+    if (is_switched_on("DISK_SLOW")) {
+        (void)sleep(3);
+    }
+    while (is_switched_on("DISK_HANGS")) {
+        (void)usleep(50000);
+    }
+    return (int)syscall(system_call, fd);
+}
+
+int fsync(int fd)
+{
+    return sync_late(SYS_fsync, fd);
+}
+
+int fdatasync(int fd)
+{
+    return sync_late(SYS_fdatasync, fd);
+}
