@@ -58,7 +58,7 @@ test_optimised() { QVT_BIN_DIR=$root/build/release/bin QVT_SOURCE_DIR=$root "$py
 test_unsanitized() {
     local name
     check abuse test_optimised rpc/test_abuse.py
-    for name in bad_input http operations watch_resume; do
+    for name in bad_input http operations slow_readers watch_resume; do
         check "unsanitized-$name" test_optimised "qvtd/test_$name.py"
     done
 }

@@ -39,6 +39,16 @@ qvt_status buf_reserve(struct buf *buf, size_t extra)
     return QVT_OK;
 }
 
+void buf_shrink(struct buf *buf)
+{
+    QVT_ASSERT(buf->len > 0);
+    uint8_t *data = realloc(buf->data, buf->len);
+    if (data != NULL) {
+        buf->data = data;
+        buf->cap = buf->len;
+    }
+}
+
 qvt_status buf_append(struct buf *buf, const void *bytes, size_t len)
 {
     if (len == 0) {

@@ -29,6 +29,9 @@ static inline void buf_clear(struct buf *buf)
 /* Makes room for `extra` bytes after len; growth doubles. NO_MEMORY leaves the buffer as it was. */
 QVT_MUST_CHECK qvt_status buf_reserve(struct buf *buf, size_t extra);
 
+/* Frees the room after len. The buffer must not be empty. */
+void buf_shrink(struct buf *buf);
+
 QVT_MUST_CHECK qvt_status buf_append(struct buf *buf, const void *bytes, size_t len);
 QVT_MUST_CHECK qvt_status buf_append_slice(struct buf *buf, qvt_slice slice);
 QVT_MUST_CHECK qvt_status buf_append_text(struct buf *buf, const char *text);

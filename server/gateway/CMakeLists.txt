@@ -2,6 +2,7 @@ include(embed_pages.cmake)
 
 qvt_library(qvt_gateway
     SOURCES
+        answer_memory.c
         browser.c
         console.c
         dispatch.c

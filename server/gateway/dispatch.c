@@ -3,7 +3,7 @@
  * After the checks for browsers, pages.c serves the paths that are no methods. For a method, the generated routes
  * match the path. The request message is filled from the body, the query, the path and the conditional headers. The
  * authorizer admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in
- * several turns.
+ * several turns. If there is no memory for the answer of a read, the request waits, and its handler runs again.
  *
  * Each failure is answered with google.rpc.Status as JSON: a foreign Host or Origin, a bad credential, an unknown
  * path or verb, a body that is not JSON, a malformed field, or the method's own error. */
@@ -32,6 +32,36 @@
 
 /* ---- the carrier of unary calls ---- */
 
+static void call_handler(struct request *request)
+{
+    request->binding->dispatch(api_handlers(), request->gateway->options.api, &request->unary, request->message);
+}
+
+/* GetRoutes has waited for other routes already. It must not wait again, because it holds its memory now. */
+static void call_handler_again(struct request *request)
+{
+    static Google__Protobuf__Duration NO_WAIT = GOOGLE__PROTOBUF__DURATION__INIT;
+    if (request->binding->method->index == QUARK_VERSION_V1_VERSION_TRACKER_GET_ROUTES) {
+        ((Quark__Version__V1__GetRoutesRequest *)request->message)->wait = &NO_WAIT;
+    }
+    call_handler(request);
+}
+
+/* False: the request waits. A write has happened by now, so it gets its answer even if there is no room. */
+static bool reserve_memory(struct request *request, const qvt_slice *parts, size_t part_count)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < part_count; i++) {
+        bytes += message_json_estimate_bytes(parts[i].len);
+    }
+
+    if (request->binding->method->idempotency == QVT_RPC_NO_SIDE_EFFECTS) {
+        return answer_memory_reserve(request, bytes, call_handler_again);
+    }
+    answer_memory_set_writing(request, bytes);
+    return true;
+}
+
 /* Takes ownership of `joined`. If `joined` is empty, this first copies the message into it. */
 static qvt_status begin_long_answer(struct request *request, struct buf *joined, qvt_slice message)
 {
@@ -46,7 +76,12 @@ static qvt_status begin_long_answer(struct request *request, struct buf *joined,
 void dispatch_on_turn(struct work_item *item)
 {
     struct request *request = LIST_ENTRY(item, struct request, answer_item);
-    struct buf body = BUF_INIT;
+    void (*begin_again)(struct request * request) = request->begin_again;
+    if (begin_again != NULL) {
+        request->begin_again = NULL;
+        begin_again(request);
+        return;
+    }
     if (request->targets != NULL) {
         targets_continue(request->targets);
         return;
@@ -57,10 +92,12 @@ void dispatch_on_turn(struct work_item *item)
     }
 
     if (!long_json_write(request->long_answer)) {
+        answer_memory_set_writing(request, long_json_bytes(request->long_answer));
         work_queue_add(&request->gateway->long_answers, item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
 
+    struct buf body = BUF_INIT;
     qvt_status status = long_json_take(request->long_answer, &body);
     long_json_free(request->long_answer);
     request->long_answer = NULL;
@@ -70,6 +107,10 @@ void dispatch_on_turn(struct work_item *item)
 static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count)
 {
     struct request *request = (struct request *)unary;
+    if (!reserve_memory(request, parts, part_count)) {
+        return;
+    }
+
     struct buf joined = BUF_INIT;
     struct buf body = BUF_INIT;
     qvt_status status = QVT_OK;
@@ -270,6 +311,7 @@ static void call_method(struct request *request, const struct json_match *match,
     }
 
     request->served = true;
+    request->message = reader.message;
     bool is_known; /* a watch does not use it */
     if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH &&
         precondition_check(request, qvt_slice_text(""), &is_known, &error) != QVT_OK) {
@@ -277,7 +319,7 @@ static void call_method(struct request *request, const struct json_match *match,
     } else if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH) {
         event_stream_start(request, (const Quark__Version__V1__WatchRequest *)reader.message);
     } else {
-        request->binding->dispatch(api_handlers(), api, &request->unary, reader.message);
+        call_handler(request);
     }
 }
 

@@ -19,7 +19,7 @@
 #include "server/gateway/lingering_close.h"
 #include "server/gateway/watch.h"
 
-enum { CONNECTION_MEMORY = 32 * 1024, NEW_CONNECTION_MS = 50 };
+enum { NEW_CONNECTION_MS = 50 };
 
 /* ---- the daemon ---- */
 
@@ -73,7 +73,7 @@ static struct MHD_Daemon *start_daemon(struct gateway *gateway)
                             MHD_OPTION_NOTIFY_COMPLETED, intake_on_completed, gateway, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, gateway, MHD_OPTION_CONNECTION_LIMIT, (unsigned)options->connections_max,
                             MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)options->idle_timeout_ms / 1000,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY, MHD_OPTION_END);
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)INTAKE_HEAD_MEMORY, MHD_OPTION_END);
 }
 
 static void on_keepalive(uv_timer_t *timer)
@@ -100,7 +100,8 @@ static qvt_status start(struct gateway *gateway)
 
     work_queue_init(&gateway->large_requests, gateway->options.loop, intake_on_turn, gateway);
     work_queue_init(&gateway->long_answers, gateway->options.loop, dispatch_on_turn, gateway);
-    gateway->open_parts += 1 + HTTP_LOOP_HANDLES + 2 * TURN_HANDLES;
+    answer_memory_init(gateway);
+    gateway->open_parts += 2 + HTTP_LOOP_HANDLES + 2 * TURN_HANDLES;
     return QVT_OK;
 }
 
@@ -258,7 +259,11 @@ void gateway_drain(struct gateway *gateway)
 
 void gateway_refuse(struct gateway *gateway)
 {
+    qvt_error error;
+    (void)api_refuse_stopping(&error);
     gateway->refusing = true;
+
+    answer_memory_refuse_waiting(gateway, &error);
     work_queue_finish(&gateway->large_requests);
     work_queue_finish(&gateway->long_answers);
 }
@@ -290,6 +295,7 @@ void gateway_close(struct gateway *gateway, void (*on_closed)(void *data), void 
     turn_close(&gateway->large_requests.turn, on_handle_closed);
     turn_close(&gateway->long_answers.turn, on_handle_closed);
     uv_close((uv_handle_t *)&gateway->keepalive, on_handle_closed);
+    uv_close((uv_handle_t *)&gateway->answers.timer, on_handle_closed);
     MHD_stop_daemon(gateway->daemon);
     tls_front_finish(&gateway->front);
 }

@@ -4,7 +4,7 @@
  * serves the request. The connection is suspended until the answer is there. A large body waits in a queue before it
  * is parsed, because that takes some milliseconds.
  *
- * A body over --max-message-bytes is refused. A client may leave requests unfinished for as long as it likes, so all
+ * A URL that leaves no room for the headers is refused, and so is a body over --max-message-bytes. A client may leave requests unfinished for as long as it likes, so all
  * their bodies together have a limit too. Beyond it, the gateway refuses requests that hold more than an equal
  * share, so that small requests still get through. */
 #include "server/gateway/intake.h"
@@ -110,11 +110,32 @@ static const char *skip_authority(const char *target)
     return target + scheme + strcspn(target + scheme, "/?");
 }
 
+/* What the daemon needs for each parameter of the query, and for the shortest headers of a request and its answer. */
+enum { PARAMETER_BYTES = 64, URL_BYTES_MAX = INTAKE_HEAD_MEMORY - 384 };
+
+/* The daemon has no good answer if it runs out of memory: it closes the connection, or lets the client wait. */
+static void refuse_long_url(struct request *request, struct MHD_Connection *connection, const char *target)
+{
+    size_t bytes = strlen(target);
+    for (const char *mark = strchr(target, '?'); mark != NULL; mark = strchr(mark + 1, '&')) {
+        bytes += PARAMETER_BYTES;
+    }
+    if (bytes <= URL_BYTES_MAX) {
+        return;
+    }
+
+    qvt_error error;
+    (void)qvt_error_set(&error, QVT_RESOURCE_EXHAUSTED, NULL,
+                        "the URL is over the limit of %d bytes, in which each parameter counts with %d more; use gRPC "
+                        "for such a request",
+                        URL_BYTES_MAX, PARAMETER_BYTES);
+    request_refuse_on_socket(request, connection, MHD_HTTP_URI_TOO_LONG, &error);
+}
+
 void *intake_on_target(void *data, const char *target, struct MHD_Connection *connection)
 {
     struct gateway *gateway = data;
     struct request *request = calloc(1, sizeof(*request));
-    (void)connection;
     if (request == NULL) {
         return NULL;
     }
@@ -129,7 +150,10 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
     gateway->counters.requests_open++;
     work_item_init(&request->body_item);
     work_item_init(&request->answer_item);
+    answer_share_init(&request->share);
     arena_init(&request->memory, gateway->options.request_memory_max);
+
+    refuse_long_url(request, connection, target);
     return request;
 }
 
@@ -149,10 +173,18 @@ static bool has_room(const struct request *request)
     return most == 0 || gateway->unfinished_bytes <= most || request->body.len <= most / gateway->unfinished_requests;
 }
 
+static void describe_large_body(const struct request *request, qvt_error *error)
+{
+    (void)qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "BODY_TOO_LARGE",
+                        "the body is over the limit of %u bytes (max-message-bytes)",
+                        request->gateway->options.body_bytes_max);
+}
+
 static void refuse_large(struct request *request)
 {
-    request_refuse(request, MHD_HTTP_CONTENT_TOO_LARGE, QVT_RESOURCE_EXHAUSTED, "BODY_TOO_LARGE",
-                   "the body is over the limit of %u bytes", request->gateway->options.body_bytes_max);
+    qvt_error error;
+    describe_large_body(request, &error);
+    request_refuse(request, MHD_HTTP_CONTENT_TOO_LARGE, error.status, error.reason, "%s", error.message);
 }
 
 static enum MHD_Result queue_answer(struct request *request)
@@ -171,6 +203,10 @@ static enum MHD_Result queue_answer(struct request *request)
  * discard. */
 static enum MHD_Result on_headers(struct request *request, struct MHD_Connection *connection, const char *method)
 {
+    if (request->http_status != 0) { /* refuse_long_url has answered */
+        return MHD_NO;
+    }
+
     request->connection = connection;
     request->method = method;
     identify_caller(request);
@@ -201,15 +237,28 @@ static void drop_body(struct request *request)
     buf_deinit(&request->body);
 }
 
-/* A body that nobody wants is read but not kept, so that the client gets its answer. If the body is far over the limit,
- * the connection is closed. */
+/* A body that nobody wants is read but not kept, because many clients read no answer before they have sent all. If the
+ * body is far over the limit, the client gets its answer at once, and the connection is closed. */
+static enum MHD_Result discard_body(struct request *request)
+{
+    drop_body(request);
+    if (request->body_len <= (uint64_t)request->gateway->options.body_bytes_max * DISCARD_FACTOR) {
+        return MHD_YES;
+    }
+
+    qvt_error error;
+    describe_large_body(request, &error);
+    request_report(request, error.status, error.message);
+    request_refuse_on_socket(request, request->connection, MHD_HTTP_CONTENT_TOO_LARGE, &error);
+    return MHD_NO;
+}
+
 static enum MHD_Result append_body(struct request *request, const char *bytes, size_t len)
 {
     struct gateway *gateway = request->gateway;
     request->body_len += len;
     if (!is_body_wanted(request)) {
-        drop_body(request);
-        return request->body_len > (uint64_t)gateway->options.body_bytes_max * DISCARD_FACTOR ? MHD_NO : MHD_YES;
+        return discard_body(request);
     }
 
     if (buf_append(&request->body, bytes, len) != QVT_OK) {
@@ -353,6 +402,7 @@ void intake_on_completed(void *data, struct MHD_Connection *connection, void **c
     }
 
     count_end(request);
+    answer_memory_set_sending(request, 0);
 
     if (request->response != NULL) {
         MHD_destroy_response(request->response);

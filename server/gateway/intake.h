@@ -5,6 +5,10 @@
 
 #include "server/gateway/request.h"
 
+/* The daemon's memory for each connection. It must hold the first line, the parameters and the headers of a request,
+ * and the headers of the answer. */
+enum { INTAKE_HEAD_MEMORY = 32 * 1024 };
+
 /* The first line of a request has come. Makes the struct request, which is the context of the other two. */
 void *intake_on_target(void *data, const char *target, struct MHD_Connection *connection);
 

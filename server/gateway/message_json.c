@@ -105,6 +105,9 @@ const struct watch_format message_json_lines = {write_line};
 
 enum { DEPTH_MAX = 8, LONG_FIELDS_MAX = 4, FIELD_BYTES_MIN = 16 * 1024 };
 
+/* A text usually has so many bytes for each byte of its message. */
+enum { USUAL_GROWTH = 3 };
+
 /* A field that is not decoded with the others. */
 struct long_field {
     unsigned index;
@@ -341,7 +344,7 @@ qvt_status long_json_new(struct long_json **out, const struct json_message_type 
     init_writer(&json->writer, &json->text);
 
     /* Makes room for the text now, because a buffer that grows later copies megabytes while other requests wait. */
-    if (buf_reserve(&json->text, 3 * json->message.len) != QVT_OK ||
+    if (buf_reserve(&json->text, USUAL_GROWTH * json->message.len) != QVT_OK ||
         begin_level(json, type, buf_slice(&json->message)) != QVT_OK) {
         long_json_free(json);
         return QVT_NO_MEMORY;
@@ -362,6 +365,16 @@ void long_json_free(struct long_json *json)
         buf_deinit(&json->text);
         free(json);
     }
+}
+
+size_t message_json_estimate_bytes(size_t message_len)
+{
+    return (1 + USUAL_GROWTH) * message_len;
+}
+
+size_t long_json_bytes(const struct long_json *json)
+{
+    return json->message.cap + json->text.cap;
 }
 
 qvt_status long_json_take(struct long_json *json, struct buf *out)

@@ -34,6 +34,12 @@ QVT_MUST_CHECK qvt_status long_json_new(struct long_json **out, const struct jso
                                         struct buf *message);
 void long_json_free(struct long_json *json); /* NULL is fine */
 
+/* About how much memory a message of this size takes together with its text. */
+size_t message_json_estimate_bytes(size_t message_len);
+
+/* How much memory the message and its text take now. */
+size_t long_json_bytes(const struct long_json *json);
+
 /* Writes the next part. True: the text is complete, or there is no memory for it. */
 bool long_json_write(struct long_json *json);
 

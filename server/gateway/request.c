@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.bindings.h"
@@ -50,7 +51,7 @@ const qvt_rpc_peer_names *request_peer_names(const struct request *request)
     return info == NULL || info->socket_context == NULL ? &tls_names_none : info->socket_context;
 }
 
-void request_peer(const struct request *request, char out[NET_ADDRESS_TEXT_MAX])
+struct sockaddr_storage request_peer_address(const struct request *request)
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
@@ -59,7 +60,29 @@ void request_peer(const struct request *request, char out[NET_ADDRESS_TEXT_MAX])
         bool v6 = info->client_addr->sa_family == AF_INET6;
         memcpy(&address, info->client_addr, v6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in));
     }
+    return address;
+}
+
+void request_peer(const struct request *request, char out[NET_ADDRESS_TEXT_MAX])
+{
+    const struct sockaddr_storage address = request_peer_address(request);
     net_address_format(out, &address);
+}
+
+static int daemon_socket(struct MHD_Connection *connection)
+{
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    return info == NULL ? -1 : info->connect_fd;
+}
+
+int request_client_socket(const struct request *request)
+{
+    if (request->gateway->options.tls == NULL) {
+        return daemon_socket(request->connection);
+    }
+
+    const struct sockaddr_storage address = request_peer_address(request);
+    return tls_front_client_socket(&request->gateway->front, (const struct sockaddr *)&address);
 }
 
 void request_report(const struct request *request, qvt_status status, const char *message)
@@ -133,10 +156,15 @@ static struct MHD_Response *make_response(struct request *request, qvt_slice bod
 
 static struct MHD_Response *make_response_of(struct request *request, struct buf *body, const char *content_type)
 {
+    if (body->len > 0 && body->cap >= ANSWER_MEMORY_SMALL) {
+        buf_shrink(body);
+    }
+
     struct MHD_Response *response = make_response(request, buf_slice(body), MHD_RESPMEM_MUST_FREE, content_type);
     if (response == NULL) {
         buf_deinit(body);
     }
+    answer_memory_set_sending(request, body->cap);
     return response;
 }
 
@@ -232,6 +260,28 @@ void request_refuse_method(struct request *request, const char *allowed)
     (void)qvt_error_set(&error, QVT_UNIMPLEMENTED, NULL, "%s is not allowed here; allowed: %s", request->method,
                         allowed);
     answer_error(request, &error, MHD_HTTP_METHOD_NOT_ALLOWED, allowed);
+}
+
+void request_refuse_on_socket(struct request *request, struct MHD_Connection *connection, unsigned http_status,
+                              const qvt_error *error)
+{
+    struct buf body = BUF_INIT;
+    struct buf answer = BUF_INIT;
+    const int fd = daemon_socket(connection);
+    request->http_status = http_status;
+
+    if (message_json_write_error(&body, error) == QVT_OK &&
+        buf_printf(&answer,
+                   "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Type: application/json\r\n"
+                   "Content-Length: %zu\r\n\r\n%.*s",
+                   http_status, MHD_get_reason_phrase_for(http_status), body.len, (int)body.len,
+                   (const char *)body.data) == QVT_OK) {
+        (void)send(fd, answer.data, answer.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+    (void)shutdown(fd, SHUT_WR);
+
+    buf_deinit(&answer);
+    buf_deinit(&body);
 }
 
 void request_keep_refusal(struct request *request, const qvt_error *error)

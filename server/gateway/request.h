@@ -13,6 +13,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/listener.h"
 #include "rules/position.h"
+#include "server/gateway/answer_memory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/http_loop.h"
 #include "server/gateway/work_queue.h"
@@ -43,6 +44,7 @@ struct gateway {
     struct http_loop loop;
     struct work_queue large_requests; /* each turn parses some of their bodies */
     struct work_queue long_answers;   /* each turn writes a part of one */
+    struct answer_memory answers;
     struct net_listener listener;
     struct tls_front front;             /* used only with options.tls */
     struct log_pace refused;            /* connections that were refused for a limit */
@@ -53,7 +55,7 @@ struct gateway {
     uint64_t unfinished_bytes;  /* the size of all bodies that are incomplete or wait in the queue */
     size_t unfinished_requests; /* how many requests hold some of these bytes */
     unsigned lingering_sockets; /* see lingering_close.h */
-    /* What must close before the gateway is freed: the listener, the handles of the loop and the queues, keepalive,
+    /* What must close before the gateway is freed: the listener, the handles of the loop and the queues, two timers,
      * TLS relays, lingering sockets, and the polls of streams. */
     unsigned open_parts;
     bool leaving;  /* the tracker is about to stop */
@@ -88,13 +90,16 @@ struct request {
     const char *query;                 /* request_dispatch cuts it off the target; NULL: none */
     const char *method;
     struct buf body;
-    struct work_item body_item;    /* in gateway->large_requests */
-    struct long_json *long_answer; /* the long answer that is being written; NULL: none */
-    struct targets *targets;       /* the same for the targets of Prometheus */
-    struct metrics_page *metrics;  /* the same for /metrics */
-    struct work_item answer_item;  /* in gateway->long_answers meanwhile */
-    struct arena memory;           /* holds the decoded request and what the handler allocates */
+    struct work_item body_item;                   /* in gateway->large_requests */
+    struct long_json *long_answer;                /* the long answer that is being written; NULL: none */
+    struct targets *targets;                      /* the same for the targets of Prometheus */
+    struct metrics_page *metrics;                 /* the same for /metrics */
+    struct work_item answer_item;                 /* in gateway->long_answers meanwhile */
+    struct answer_share share;                    /* in gateway->answers */
+    void (*begin_again)(struct request *request); /* serves it after it has waited for its share; NULL: not needed */
+    struct arena memory;                          /* holds the decoded request and what the handler allocates */
     const struct json_binding *binding;
+    ProtobufCMessage *message;     /* the decoded request; NULL: it has not reached its method */
     const ProtobufCMessage *read;  /* the decoded request of a GET or HEAD; NULL for other methods */
     const char *if_match;          /* a read's If-Match, as a condition of rules/etag.h; NULL: none */
     const char *if_none_match;     /* likewise, and it begins with `!` */
@@ -152,7 +157,16 @@ void request_refuse_method(struct request *request, const char *allowed);
 /* Keeps the error as the request's refusal. */
 void request_keep_refusal(struct request *request, const qvt_error *error);
 
-/* "ADDR:PORT" of the client. */
+/* Writes the error straight to the socket, and ends the sending side. This is for moments in which the daemon takes no
+ * answer: while it reads the first line, or the body. The caller must then let the daemon close the connection. */
+void request_refuse_on_socket(struct request *request, struct MHD_Connection *connection, unsigned http_status,
+                              const qvt_error *error);
+
+/* The TCP socket of the client. With TLS, that is not the daemon's socket. -1: it is closed. */
+int request_client_socket(const struct request *request);
+
+/* The address of the client, and the same as "ADDR:PORT". */
+struct sockaddr_storage request_peer_address(const struct request *request);
 void request_peer(const struct request *request, char out[NET_ADDRESS_TEXT_MAX]);
 
 /* Answers with a finished response, which it takes. Does not call request_report. */

@@ -475,16 +475,28 @@ bool tls_front_has_answers(const struct tls_front *front)
     return false;
 }
 
-bool tls_front_has_client_gone(const struct tls_front *front, const struct sockaddr *peer)
+static const struct tls_relay *find_relay(const struct tls_front *front, const struct sockaddr *peer)
 {
     const size_t len = peer->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
     for (struct list *node = front->relays.prev; node != &front->relays; node = node->prev) {
         const struct tls_relay *relay = LIST_ENTRY(node, struct tls_relay, node);
         if (memcmp(&relay->peer, peer, len) == 0) {
-            return relay->outer.fd < 0 || relay->outer.ended || net_socket_peer(relay->outer.fd).has_closed;
+            return relay;
         }
     }
-    return true;
+    return NULL;
+}
+
+int tls_front_client_socket(const struct tls_front *front, const struct sockaddr *peer)
+{
+    const struct tls_relay *relay = find_relay(front, peer);
+    return relay == NULL ? -1 : relay->outer.fd;
+}
+
+bool tls_front_has_client_gone(const struct tls_front *front, const struct sockaddr *peer)
+{
+    const struct tls_relay *relay = find_relay(front, peer);
+    return relay == NULL || relay->outer.fd < 0 || relay->outer.ended || net_socket_peer(relay->outer.fd).has_closed;
 }
 
 void tls_front_finish(struct tls_front *front)

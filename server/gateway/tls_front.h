@@ -37,6 +37,9 @@ void tls_front_accept(struct gateway *gateway, int fd, const struct sockaddr_sto
 /* Whether a connection still holds bytes of an answer, because its client is slow. */
 bool tls_front_has_answers(const struct tls_front *front);
 
+/* The socket of the client with this address; -1: it is closed. O(connections). */
+int tls_front_client_socket(const struct tls_front *front, const struct sockaddr *peer);
+
 /* Whether the client with this address has closed its connection. O(connections). */
 bool tls_front_has_client_gone(const struct tls_front *front, const struct sockaddr *peer);
 

@@ -54,6 +54,14 @@ static void resume(struct event_stream *stream)
     }
 }
 
+static void set_queued(struct event_stream *stream, size_t queued)
+{
+    stream->queued = queued;
+    if (stream->request != NULL) {
+        answer_memory_set_sending(stream->request, queued);
+    }
+}
+
 /* Takes the reference. */
 static qvt_status enqueue(struct event_stream *stream, qvt_blob *blob)
 {
@@ -66,15 +74,16 @@ static qvt_status enqueue(struct event_stream *stream, qvt_blob *blob)
     *chunk = (struct chunk){NULL, blob, 0};
     *stream->last = chunk;
     stream->last = &chunk->next;
-    stream->queued += qvt_blob_slice(blob).len;
+    set_queued(stream, stream->queued + qvt_blob_slice(blob).len);
     resume(stream);
     return QVT_OK;
 }
 
+/* If memory is short, a watch adds a message only if it has none waiting. */
 static bool sink_is_open(void *data)
 {
     const struct event_stream *stream = data;
-    return stream->queued < QUEUED_MAX;
+    return stream->queued == 0 || (stream->queued < QUEUED_MAX && !answer_memory_is_short(&stream->gateway->answers));
 }
 
 static qvt_status sink_send(void *data, qvt_slice message)
@@ -142,7 +151,7 @@ static size_t dequeue_bytes(struct event_stream *stream, char *out, size_t max)
         }
     }
 
-    stream->queued -= copied;
+    set_queued(stream, stream->queued - copied);
     return copied;
 }
 

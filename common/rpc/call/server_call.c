@@ -654,6 +654,12 @@ bool server_caller_has_gone(const qvt_rpc_server_call *call)
     return has_given_up(call, conn->peer);
 }
 
+bool server_caller_is_behind(const qvt_rpc_server_call *call)
+{
+    const struct http2_session *session = call->stream.session;
+    return session != NULL && http2_session_queued(session) > call->server->options.max_queued_bytes / 2;
+}
+
 void qvt_rpc_server_call_finish(qvt_rpc_server_call *call, const qvt_error *error)
 {
     qvt_rpc_server_call_finish_with_details(call, error, qvt_slice_make(NULL, 0));

@@ -28,7 +28,7 @@ static const struct {
     [QVT_RPC_LIMIT_CONNECTIONS] = {"connections", false, NULL},
     [QVT_RPC_LIMIT_CONNECTIONS_PER_ADDRESS] = {"connections_per_address", false, NULL},
     [QVT_RPC_LIMIT_STREAMS] = {"streams", false, NULL},
-    [QVT_RPC_LIMIT_HEADER_BYTES] = {"header_bytes", false, "headers far too large"},
+    [QVT_RPC_LIMIT_HEADER_BYTES] = {"header_bytes", false, "headers far above max-header-bytes"},
     [QVT_RPC_LIMIT_MESSAGE_BYTES] = {"message_bytes", false, NULL},
     [QVT_RPC_LIMIT_QUEUED_BYTES] = {"queued_bytes", true, NULL},
     [QVT_RPC_LIMIT_PREFACE_TIMEOUT] = {"preface_timeout", false, NULL},

@@ -119,7 +119,9 @@ static void check_headers(qvt_rpc_server_call *call)
     enum { SHOWN_MAX = 200 };
     if (call->stream.headers_too_large) {
         server_limit_passed(call->server, QVT_RPC_LIMIT_HEADER_BYTES, call->conn->net.peer);
-        server_respond_abort(call, QVT_RESOURCE_EXHAUSTED, "the request's headers are too large");
+        server_respond_abort(call, QVT_RESOURCE_EXHAUSTED,
+                             "the request's headers are too large: at most %" PRIu32 " bytes (max-header-bytes)",
+                             call->server->options.max_header_bytes);
     } else if (!call->flags.is_post) {
         server_respond_plain(call, "405", "POST", "only POST is served here\n");
     } else if (!call->flags.has_content_type) {

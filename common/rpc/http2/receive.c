@@ -5,7 +5,7 @@
  * not be decoded again (repeat.h).
  *
  * A forbidden frame resets its stream or ends the connection. Frames that carry nothing are counted, and the owner
- * is asked when they are too many. Headers that are a little too large fail only their call. */
+ * is asked when they are too many. Headers that are too large fail only their call. */
 #include <string.h>
 
 #include "base/minmax.h"
@@ -15,8 +15,12 @@
 
 /* ---- the callbacks of nghttp2 ---- */
 
-/* A header list of this many times the limit counts as an attack. */
+/* A header list may have this many times the limit, however few bytes it has on the wire. */
 enum { HEADERS_BOMB = 4 };
+
+/* Beyond that, it may be twice as large as its bytes on the wire, because Huffman coding saves less than half. So many
+ * bytes of a block count. */
+enum { HEADERS_EXPANSION = 2, BLOCK_BYTES_COUNTED = 256 * 1024 };
 
 static int fail_connection(struct http2_session *session, uint32_t code)
 {
@@ -126,17 +130,26 @@ static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_
 static int on_begin_frame(nghttp2_session *ng, const nghttp2_frame_hd *head, void *data)
 {
     (void)ng;
+    struct http2_session *session = data;
     if (head->type == NGHTTP2_DATA) {
         return 0;
     }
-    return http2_judge_frame(data, head);
+
+    if (head->type == NGHTTP2_HEADERS) {
+        session->block_bytes = head->length;
+    } else if (head->type == NGHTTP2_CONTINUATION) {
+        session->block_bytes = min_size(session->block_bytes + head->length, BLOCK_BYTES_COUNTED);
+    }
+    return http2_judge_frame(session, head);
 }
 
-/* A header list that is a little too large fails only its call. A few bytes that expand to a huge list are an attack
+/* A header list that is too large fails only its call. But a few bytes that expand to a huge list are an attack
  * on the processor, and end the connection. */
 static int judge_size(struct http2_session *session, const struct http2_stream *stream)
 {
-    bool is_bomb = stream->header_bytes / HEADERS_BOMB > session->options.max_header_bytes;
+    const size_t tolerated =
+        HEADERS_BOMB * (size_t)session->options.max_header_bytes + HEADERS_EXPANSION * session->block_bytes;
+    const bool is_bomb = stream->header_bytes > tolerated;
     if (!is_bomb || session->events->on_bomb == NULL) {
         return 0;
     }

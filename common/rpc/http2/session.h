@@ -94,7 +94,7 @@ struct http2_events {
     /* More frames of this kind have been counted than noise_limits allows. True: all counts start again from zero.
      * False: http2_session_calm was called. (may be NULL without limits) */
     bool (*on_noise)(void *data, enum http2_noise kind);
-    /* A header list is many times as large as max_header_bytes. Call http2_session_calm. (may be NULL) */
+    /* A header list is far larger than max_header_bytes, and than its bytes on the wire. Call http2_session_calm. (may be NULL) */
     void (*on_bomb)(void *data);
     /* The received bytes end inside a header block that began in them. (may be NULL) */
     void (*on_unfinished_headers)(void *data);

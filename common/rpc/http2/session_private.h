@@ -28,6 +28,7 @@ struct http2_session {
     struct http2_stream *recent;    /* the stream found or read last, or NULL; it is usually needed next */
     struct http2_output *output;    /* only within http2_session_send */
     struct http2_stream *emptied;   /* the stream whose last data are in the frame being sent, or NULL */
+    size_t block_bytes;             /* how large the header block being received is on the wire, so far */
     size_t unconsumed;              /* bytes of DATA that the connection's window has not got back yet */
     size_t queued;
     uint64_t sent;                     /* message bytes */

@@ -21,5 +21,7 @@ struct net_socket_peer net_socket_peer(int fd)
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0) {
         return (struct net_socket_peer){.has_closed = false};
     }
-    return (struct net_socket_peer){info.tcpi_state != TCP_ESTABLISHED, info.tcpi_last_data_recv};
+    return (struct net_socket_peer){.has_closed = info.tcpi_state != TCP_ESTABLISHED,
+                                    .silent_ms = info.tcpi_last_data_recv,
+                                    .unsent_ms = info.tcpi_last_data_sent};
 }

@@ -152,6 +152,14 @@ static void write_store(struct prometheus *prometheus, const struct store_metric
     prometheus_histogram(prometheus, NULL, &metrics->append_changes, &histogram_sizes);
 }
 
+static void write_disk(struct prometheus *prometheus, const struct store_disk *disk)
+{
+    prometheus_single(prometheus, "qvt_store_hung_seconds", PROMETHEUS_GAUGE,
+                      "How long the disk of the database has not answered; 0 below 10 s.", disk->hung_s);
+    prometheus_single(prometheus, "qvt_store_deleted", PROMETHEUS_GAUGE,
+                      "1 if a file of the database was deleted while the tracker ran.", disk->deleted != NULL ? 1 : 0);
+}
+
 /* One value for each protocol. */
 static void write_pair(struct prometheus *prometheus, const char *name, enum prometheus_type type, const char *help,
                        uint64_t grpc, uint64_t http)
@@ -221,6 +229,9 @@ static void write_transport(struct prometheus *prometheus, const struct gateway 
     write_pair(prometheus, "qvt_sent_bytes_total", PROMETHEUS_COUNTER, "Bytes sent; of HTTP only bodies.",
                grpc.bytes_sent, http->bytes_sent);
 
+    prometheus_single(prometheus, "qvt_http_answer_bytes", PROMETHEUS_GAUGE,
+                      "Memory of the HTTP answers that are being written, or wait for their clients.",
+                      gateway->answers.bytes);
     write_answers(prometheus, http);
     write_limits(prometheus, gateway->options.grpc);
     if (gateway->options.tls != NULL) {
@@ -320,10 +331,10 @@ static bool write_table(struct prometheus *prometheus, struct metrics_table *tab
 }
 
 /* Makes room for all rows at once, because a buffer that grows later copies megabytes while other requests wait. */
-static void make_room(struct metrics_page *page, size_t rows)
+static void make_room(struct metrics_page *page, size_t bytes)
 {
     if (page->prometheus.status == QVT_OK) {
-        page->prometheus.status = buf_reserve(&page->body, rows * USUAL_ROW_BYTES);
+        page->prometheus.status = buf_reserve(&page->body, bytes);
     }
 }
 
@@ -343,6 +354,7 @@ void metrics_continue(struct request *request)
     const size_t end_len = page->body.len + BYTES_A_TURN;
     if (write_table(prometheus, &page->rollouts, end_len) ||
         write_traffic(page, request->gateway->options.api, end_len)) {
+        answer_memory_set_writing(request, page->body.cap + page->copies.used);
         work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
@@ -370,12 +382,19 @@ void metrics_serve(struct request *request)
     write_problems(&page->prometheus, api);
     write_auth(&page->prometheus, gateway->options.authorizer);
     write_store(&page->prometheus, api_store_metrics(api));
+    write_disk(&page->prometheus, api_store_disk(api));
     write_transport(&page->prometheus, gateway);
     write_process(&page->prometheus);
 
     metrics_rollouts_read(page, api);
-    make_room(page, page->rollouts.row_count + metrics_traffic_rows_max(api));
+    const size_t rest_bytes = (page->rollouts.row_count + metrics_traffic_rows_max(api)) * USUAL_ROW_BYTES;
+    if (!answer_memory_reserve(request, page->body.len + rest_bytes, metrics_serve)) {
+        arena_deinit(&page->copies);
+        buf_deinit(&page->body);
+        return;
+    }
 
+    make_room(page, rest_bytes);
     request->metrics = page;
     metrics_continue(request);
 }

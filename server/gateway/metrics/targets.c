@@ -165,6 +165,11 @@ static void on_failed(qvt_rpc_unary *unary, const qvt_error *error)
     request_fail(targets->request, error);
 }
 
+static void begin_again(struct request *request)
+{
+    targets_continue(request->targets);
+}
+
 /* The API sends its answer in parts only over gRPC. */
 static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count)
 {
@@ -173,6 +178,15 @@ static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_co
     qvt_slice rest = parts[0], token = qvt_slice_make(NULL, 0);
     struct wire_field field;
     QVT_ASSERT(part_count == 1);
+
+    /* The targets of a page take about as much as the page. */
+    if (targets->body.len > 0) {
+        answer_memory_set_writing(request, targets->body.cap + rest.len);
+    } else if (answer_memory_reserve(request, rest.len, begin_again)) {
+        json_writer_begin_array(&targets->writer);
+    } else {
+        return;
+    }
 
     while (wire_next(&rest, &field)) {
         if (field.number == LIST_SILOS_RESPONSE_FIELD_SILOS) {
@@ -278,6 +292,5 @@ void targets_serve(struct request *request)
 
     request->targets = targets;
     json_writer_init(&targets->writer, &targets->body);
-    json_writer_begin_array(&targets->writer);
     targets_continue(targets);
 }

@@ -1,5 +1,5 @@
 set(suites
-    audit bad_input certificates change_log configuration conflicts contract_mismatch drains durability expiry finds
+    audit bad_input certificates change_log configuration conflicts contract_mismatch disk_faults drains durability expiry finds
     gone_callers grpc health_check homes host http identity last_answer limits lists operations origins positions records reload
     rollouts routes secrets service_manager service_records side_effects small_upgrades standstill stop_check stopping tls traffic reported_problems tls_keys typed_input
     silo_warnings surroundings waits watch watch_resume whole_answers writes)
@@ -22,6 +22,12 @@ qvt_script_test(integration_qvtd_complaints COMMAND ${run} --except LossOfData T
 qvt_script_test(integration_qvtd_complaints_types COMMAND ${run} TwoTypes LABELS integration)
 qvt_script_test(integration_qvtd_complaints_loss COMMAND ${run} LossOfData LABELS integration soak)
 
+# `./dev soak floods` runs all classes without sanitizers, where the tracker gets only 1 GB of address space.
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_slow_readers.py")
+qvt_script_test(integration_qvtd_slow_readers COMMAND ${run} --except Floods HugeAnswer LABELS integration slow)
+qvt_script_test(integration_qvtd_slow_readers_floods COMMAND ${run} Floods HugeAnswer LABELS integration soak SERIAL
+    TIMEOUT 1200)
+
 qvt_script_test(integration_qvtd_growth
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_growth.py"
     LABELS integration)
@@ -35,4 +41,6 @@ qvt_test_cost(integration_qvtd_homes 90)
 qvt_test_cost(integration_qvtd_complaints 70)
 qvt_test_cost(integration_qvtd_complaints_types 50)
 qvt_test_cost(integration_qvtd_rollouts 50)
+qvt_test_cost(integration_qvtd_disk_faults 60)
+qvt_test_cost(integration_qvtd_slow_readers 60 PROCESSORS 2)
 qvt_test_cost(integration_qvtd_drains_under_load 20 PROCESSORS 2)

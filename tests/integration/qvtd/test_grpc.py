@@ -34,6 +34,13 @@ class Grpc(harness.TestCase):
         self.assertEqual((code, reason), got[:2], got)
         return got[2]
 
+    def test_metadata_far_above_the_limit_fails_only_its_call(self):
+        request = self.messages.ListSilosRequest()
+        for metadata in ([("x-long", "x" * 60000)], [(f"x-{number}", "x" * 1000) for number in range(100)]):
+            text = self.expect("RESOURCE_EXHAUSTED", None, self.stub.ListSilos, request, metadata=metadata, timeout=30)
+            self.assertIn("at most 8192 bytes (max-header-bytes)", text)
+        self.assertIn('qvt_connections_total{protocol="grpc"} 1\n', self.server.curl("GET", "/metrics").body)
+
     def test_a_cached_find_never_outlives_its_revision(self):
         for i in range(50):
             position = self.register(Order=f"1.0.{i}").position

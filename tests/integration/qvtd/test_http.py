@@ -5,6 +5,7 @@ import contextlib
 import gzip
 import json
 import socket
+import subprocess
 import sys
 from pathlib import Path
 
@@ -412,6 +413,29 @@ class Http(harness.TestCase):
         answer = self.server.curl("POST", "/v1/silos", b" " * (5 << 20), headers=["Transfer-Encoding: chunked"])
         self.expect_error(answer, 413, 8)
         self.assertEqual(200, self.get("/healthz").status)
+
+    def test_a_body_in_chunks_that_never_ends_is_413(self):
+        with open("/dev/zero", "rb") as zeros:
+            done = subprocess.run(["curl", "-s", "-i", "-m", "60", "-X", "POST", "-T", "-", self.server.url("/v1/silos")],
+                                  stdin=zeros, capture_output=True)
+        answer = harness.parse_http(done.stdout)
+        self.expect_error(answer, 413, 8, str(4 << 20), "max-message-bytes")
+        self.assertEqual("BODY_TOO_LARGE", answer.reason)
+
+    def test_a_url_that_is_too_long_is_414(self):
+        find = "/v1/actor-types/T/compatible-silos?actorId="
+        self.assertEqual(200, self.get(find + "a" * 31000).status)
+        self.expect_error(self.get(find + "a" * 32400), 414, 8, "32384 bytes")
+        self.assertEqual(414, self.get(find + "a" * 100000).status)
+
+    def test_a_url_with_too_many_parameters_is_414(self):
+        self.assertEqual(200, self.get("/v1/silos?" + "&".join(["statuses=2"] * 400)).status)
+        for count in (440, 2000):
+            self.expect_error(self.get("/v1/silos?" + "&".join(["statuses=2"] * count)), 414, 8, "parameter")
+
+    def test_a_move_takes_an_actor_id_that_fits_into_no_url(self):
+        answer = self.server.curl("POST", "/v1/actor-types/T/moves", {"actorId": "a" * 40000, "toSiloId": "s"})
+        self.assertEqual("NO_HOMES", answer.reason, answer)
 
     def test_a_bomb_of_small_values_is_refused(self):
         labels = ",".join(f'"{i}":""' for i in range(300000))
