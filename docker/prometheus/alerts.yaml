@@ -165,10 +165,18 @@ groups:
         annotations:
           summary: "callers get no answer from {{ $value }} current builds in {{ $labels.cluster }}"
           description: qvtctl status --cluster {{ $labels.cluster }} names them, and the address that callers try.
+      # The problem outlasts an outage by up to a minute, so a short outage cannot fire.
+      - alert: QvtCurrentBuildLosesCalls
+        expr: max by (cluster) (qvt_problems{kind="CURRENT_BUILD_LOSES_CALLS"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} current builds in {{ $labels.cluster }} lose many of their calls"
+          description: qvtctl status --cluster {{ $labels.cluster }} names them, with their counts.
+      # It has the severity of the problem, which is a warning if only a few reports of one caller show it.
       - alert: QvtSiloFails
-        expr: max by (cluster) (qvt_problems{kind="SILO_FAILS"}) > 0
+        expr: max by (cluster, severity) (qvt_problems{kind="SILO_FAILS"}) > 0
         for: 1m
-        labels: {severity: critical}
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} serve no call, while other silos of their builds work"
           description: qvtctl status --cluster {{ $labels.cluster }} names them, and says whether a drain is safe.
@@ -236,7 +244,8 @@ groups:
           max by (cluster, kind, severity) (qvt_problems{severity!="notice",
           kind!~"STORE_SILENT|EXPIRY_PAUSED|SILO_SUSPECT|DRAIN_STUCK|TYPE_LOST|CALLERS_UNSERVED|TOO_MANY_QUESTIONS",
           kind!~"ROLLOUT_(FROZEN|ROLLED_BACK|STALLED|NEEDS_APPROVAL|LACKS_SILOS)|UNPROVEN_BUILD_SERVES",
-          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_(FAILS|UNREACHED)|SILO_FAILS|STORE_(LOST|HANGS|DELETED)"}) > 0
+          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_(FAILS|UNREACHED|LOSES_CALLS)|SILO_FAILS",
+          kind!~"STORE_(LOST|HANGS|DELETED)"}) > 0
         for: 5m
         annotations:
           summary: "{{ $labels.cluster }} has {{ $value }} problems of the kind {{ $labels.kind }}"

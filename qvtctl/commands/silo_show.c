@@ -116,6 +116,11 @@ static void add_recent_calls(struct text_table *table, const Quark__Version__V1_
                          recent->failed, 100 * (double)recent->failed / (double)calls);
     }
 
+    if (recent->unanswered > 0) {
+        table_add_text(table, "unanswered");
+        table_add_styled(table, STYLE_WARNING, "%" PRIu64 " more in the last minute, whose users gave up",
+                         recent->unanswered);
+    }
     if (recent->silences > 0) {
         table_add_text(table, "no answer");
         table_add_styled(table, STYLE_WARNING, "%" PRIu64 " %s of callers in the last minute", recent->silences,

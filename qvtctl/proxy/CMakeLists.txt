@@ -5,6 +5,7 @@ target_sources(qvtctl_parts PRIVATE
     hangs.c
     host_resolver.c
     known_routes.c
+    lasting_hangs.c
     left_endpoints.c
     moved_users.c
     open_tabs.c

@@ -35,9 +35,9 @@ enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct calle
         return HANG_FOUND;
     }
 
-    /* The target may have made a long poll of a quick endpoint. After the rollout, the old waits would make that poll
-     * look like an outage. */
-    if (wait->is_on_target && endpoint_is_listed(tolerated, wait->endpoint->text)) {
+    /* The endpoint may have been quick, and be a long poll now. When it is no longer tolerated, the old waits would make
+     * that poll look like an outage. */
+    if (endpoint_is_listed(tolerated, wait->endpoint->text)) {
         usual_waits_forget(&hangs->waits, wait->endpoint);
         return HANG_NONE;
     }

@@ -33,7 +33,7 @@ enum hang_verdict {
 };
 
 /* Records that the caller has sent its whole request, and has left without an answer.
- * tolerated: the endpoints that the open rollout does not judge. */
+ * tolerated: the endpoints at which no such request is a hang, on any build. */
 enum hang_verdict hangs_add_left_request(struct hangs *hangs, const struct caller_wait *wait, bool is_grpc,
                                          struct endpoint_list tolerated);
 

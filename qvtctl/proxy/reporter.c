@@ -66,6 +66,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
+    calls->unanswered = entry->unanswered;
     calls->warming = entry->votes_for == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
 
     calls->takes_pins = entry->takes_pins;
@@ -213,6 +214,10 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
         }
     }
 
+    const char *given_up = lasting_hangs_find_worst(&roster->lasting_hangs, roster->now_s);
+    if (given_up != NULL) {
+        request->given_up_endpoint = copy_name(memory, given_up);
+    }
     if (plan != NULL) {
         add_quiet_moves(request, memory, roster, plan);
     }

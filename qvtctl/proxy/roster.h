@@ -4,6 +4,7 @@
 
 #include "qvtctl/proxy/drop_ledger.h"
 #include "qvtctl/proxy/hangs.h"
+#include "qvtctl/proxy/lasting_hangs.h"
 #include "qvtctl/proxy/left_endpoints.h"
 #include "qvtctl/proxy/moved_users.h"
 #include "qvtctl/proxy/open_tabs.h"
@@ -31,6 +32,7 @@ struct roster_entry {
     struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */
     uint64_t placed;                                                    /* the calls of `totals` that had no pin */
     uint64_t hung_calls;                                                /* the calls of `totals` that callers gave up */
+    uint64_t unanswered;                                                /* as in the message ProxiedCalls */
     uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
     struct voter_process process;
     struct pin_users pin_users;
@@ -77,6 +79,7 @@ struct roster {
     struct moved_users moved;
     struct open_tabs tabs;
     struct hangs hangs;
+    struct lasting_hangs lasting_hangs;
     struct left_endpoints left;
     struct voter voter;
     uint32_t now_s;                                   /* the time of the last roster_apply_plan */

@@ -6,13 +6,14 @@ import { percentText } from './traffic.js';
 
 const ALARMING_PERCENT = 5; // fewer failures are shown without colour
 
-/** @typedef {{ calls: number, failed: number, silences: number }} Calls */
+/** @typedef {{ calls: number, failed: number, unanswered: number, silences: number }} Calls */
 
 /** @param {(Message<'RecentCalls'> | undefined)[]} reports @returns {Calls} */
 export function sumCalls(reports) {
-  /** @param {'ok' | 'failed' | 'silences'} name */
+  /** @param {'ok' | 'failed' | 'unanswered' | 'silences'} name */
   const sumOf = name => reports.reduce((sum, report) => sum + Number(report?.[name] ?? 0), 0);
-  return { calls: sumOf('ok') + sumOf('failed'), failed: sumOf('failed'), silences: sumOf('silences') };
+  const calls = sumOf('ok') + sumOf('failed') + sumOf('unanswered');
+  return { calls, failed: sumOf('failed'), unanswered: sumOf('unanswered'), silences: sumOf('silences') };
 }
 
 /** @param {Silo[]} members */
@@ -24,8 +25,8 @@ export const hasCalls = ({ calls, silences }) => calls + silences > 0;
 /** The silos with the highest share of failed and unanswered calls come first. @param {Silo[]} members */
 export function worstFirst(members) {
   const judged = members.map(silo => {
-    const { calls, failed, silences } = callsOf([silo]);
-    const percent = 100 * (failed + silences) / Math.max(calls + silences, 1);
+    const { calls, failed, unanswered, silences } = callsOf([silo]);
+    const percent = 100 * (failed + unanswered + silences) / Math.max(calls + silences, 1);
     return { silo, percent: percent < ALARMING_PERCENT ? 0 : percent }; // noise must not shuffle the silos
   });
   return judged.sort((a, b) => b.percent - a.percent).map(({ silo }) => silo);
@@ -35,11 +36,12 @@ export function worstFirst(members) {
 const badCalls = (text, percent) => h(percent < ALARMING_PERCENT ? 'span.muted' : 'span.badge.bad', {}, text);
 
 /** @param {Calls} recent */
-export function showCalls({ calls, failed, silences }) {
+export function showCalls({ calls, failed, unanswered, silences }) {
   const failedPercent = 100 * failed / Math.max(calls, 1);
   return h('div.calls', {},
     h('span', {}, count(calls, 'call')),
     failed > 0 && badCalls(`${number(failed)} failed (${percentText(failedPercent)})`, failedPercent),
-    failed === 0 && calls > 0 && h('span.muted', {}, 'none failed'),
+    unanswered > 0 && badCalls(`${number(unanswered)} unanswered`, 100 * unanswered / calls),
+    failed + unanswered === 0 && calls > 0 && h('span.muted', {}, 'none failed'),
     silences > 0 && badCalls(`${count(silences, 'report')} of no answer`, 100 * silences / (calls + silences)));
 }

@@ -24,6 +24,7 @@ qvt_library(qvt_control
         guard/calls.c
         guard/failing_silos.c
         guard/fallback.c
+        guard/losses.c
         guard/proxies.c
         guard/proxy_presence.c
         guard/recordings.c

@@ -50,7 +50,8 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
 
     balancer_init(&controller->balancer, options->replica, options->store, options->tracker);
     past_moves_init(&controller->past_moves);
-    proxies_init(&controller->proxies, options->replica, options->store, options->tracker);
+    proxies_init(&controller->proxies, &controller_calls(controller)->silos, options->replica, options->store,
+                 options->tracker);
     controller->drains.proxies = &controller->proxies;
 
     *out = controller;

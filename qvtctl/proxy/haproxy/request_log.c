@@ -267,12 +267,19 @@ static bool is_grpc_call(const struct attempt *attempt)
     return attempt->grpc_status >= 0 && is_post && strcmp(attempt->purpose, "-") == 0;
 }
 
-static enum hang_verdict record_left_request(struct roster *roster, const struct attempt *attempt,
-                                             const struct caller_wait *wait)
+static enum hang_verdict record_left_request(struct roster *roster, struct roster_entry *entry,
+                                             const struct attempt *attempt, const struct caller_wait *wait)
 {
     const enum hang_verdict verdict =
         hangs_add_left_request(&roster->hangs, wait, is_grpc_call(attempt), roster->voter.tolerated);
-    if (!wait->is_on_target || wait->endpoint == NULL || is_tester(attempt)) {
+    if (is_tester(attempt)) {
+        return verdict;
+    }
+
+    if (lasting_hangs_add(&roster->lasting_hangs, wait, verdict, (uint16_t)attempt->voter, roster->now_s)) {
+        entry->unanswered++;
+    }
+    if (!wait->is_on_target || wait->endpoint == NULL) {
         return verdict;
     }
 
@@ -293,7 +300,7 @@ static bool record_wait(struct roster *roster, struct roster_entry *entry, const
                                      .has_silo_served = entry->has_served};
 
     if (has_client_left(attempt) && was_answer_due(attempt)) {
-        return record_left_request(roster, attempt, &wait) == HANG_FOUND;
+        return record_left_request(roster, entry, attempt, &wait) == HANG_FOUND;
     }
 
     if (attempt->answer_ms >= 0 && attempt->status < 400 && attempt->grpc_status <= 0) {
@@ -303,7 +310,7 @@ static bool record_wait(struct roster *roster, struct roster_entry *entry, const
     return false;
 }
 
-/* A request that its client has left counts only if it has hung. */
+/* A request that its client has left gets into a sum only if it has hung. */
 static void count_request(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                           const struct proxy_plan *plan, int64_t now_ms)
 {

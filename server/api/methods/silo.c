@@ -93,6 +93,7 @@ static void encode_recent_calls(struct read *read, const struct mirror_silo *sil
     encode_uint(encoder, RECENT_CALLS_FIELD_OK, summary.ok);
     encode_uint(encoder, RECENT_CALLS_FIELD_FAILED, summary.failed);
     encode_uint(encoder, RECENT_CALLS_FIELD_SILENCES, summary.silences);
+    encode_uint(encoder, RECENT_CALLS_FIELD_UNANSWERED, summary.unanswered);
     encode_end(encoder, SILO_INFO_FIELD_RECENT_CALLS, offset);
 }
 

@@ -1,6 +1,7 @@
 /* Finds what makes calls fail outside a rollout: a current build that fails most calls, one that no caller reaches, and
- * single silos that serve no call. */
+ * single silos that serve no call. A current build that loses fewer calls gets a warning. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/utf8.h"
 #include "server/api/problems/problems.h"
@@ -28,7 +29,7 @@ static const struct failing_silos *failing_silos_of(const struct problems *probl
     return &controller_calls(problems->cluster->controller)->failing;
 }
 
-/* ---- builds and versions ---- */
+/* ---- builds that fail most calls, or that no caller reaches ---- */
 
 static void add_calls(struct recent_calls *sum, const struct traffic *traffic, const struct traffic_entry *entry)
 {
@@ -43,21 +44,26 @@ static void add_calls(struct recent_calls *sum, const struct traffic *traffic, c
     comparison_join(&sum->in_long_time, &calls.in_long_time);
 }
 
-static void judge_calls(struct problems *problems, struct owner owner, qvt_slice build, const struct recent_calls *sum)
+/* Returns whether it has added the problem. */
+static bool find_failing_build(struct problems *problems, struct owner owner, qvt_slice build,
+                               const struct recent_calls *sum)
 {
     const struct comparison_calls *calls =
         comparison_count(&sum->in_short_time) >= CALLS_MIN ? &sum->in_short_time : &sum->in_long_time;
-    if (comparison_count(calls) >= CALLS_MIN && calls->failed > calls->ok) {
-        const struct problem problem = {.kind = PROBLEM_KIND_CURRENT_BUILD_FAILS,
-                                        .severity = SEVERITY_CRITICAL,
-                                        .subject = owner.name,
-                                        .details = {owner.kind->list_command, .arguments = {owner.name}}};
-        problems_add(problems, &problem,
-                     "the current %s %s of \"%s\" fails %.0f%% of its %s: read the logs of its silos, and then "
-                     "repair what it depends on, release a fix, or go back to an earlier one",
-                     owner.kind->build_noun, UTF8_SHORT(build), UTF8_SHORT(owner.name),
-                     100 * comparison_share_failed(calls), problems_words(problems, owner).calls);
+    if (comparison_count(calls) < CALLS_MIN || calls->failed <= calls->ok) {
+        return false;
     }
+
+    const struct problem problem = {.kind = PROBLEM_KIND_CURRENT_BUILD_FAILS,
+                                    .severity = SEVERITY_CRITICAL,
+                                    .subject = owner.name,
+                                    .details = {owner.kind->list_command, .arguments = {owner.name}}};
+    problems_add(problems, &problem,
+                 "the current %s %s of \"%s\" fails %.0f%% of its %s: read the logs of its silos, and then "
+                 "repair what it depends on, release a fix, or go back to an earlier one",
+                 owner.kind->build_noun, UTF8_SHORT(build), UTF8_SHORT(owner.name),
+                 100 * comparison_share_failed(calls), problems_words(problems, owner).calls);
+    return true;
 }
 
 /* Whether the build has reported a good call since then. INT64_MIN: ever, as far as the tracker remembers. */
@@ -75,14 +81,15 @@ static bool has_served_since(const struct traffic *traffic, qvt_slice service, c
     return false;
 }
 
-/* If a build has worked before, one caller that does not reach it has most likely lost its own network. */
-static void find_unreached_build(struct problems *problems, qvt_slice service, const struct build *current)
+/* If a build has worked before, one caller that does not reach it has most likely lost its own network. Returns
+ * whether it has added the problem. */
+static bool find_unreached_build(struct problems *problems, qvt_slice service, const struct build *current)
 {
     const struct traffic *traffic = traffic_of(problems);
     const struct unreached_build unreached = failing_silos_find_unreached(
         failing_silos_of(problems), mirror_service(problems->mirror, service), mirror_silo_build_key(current->sample));
     if (unreached.callers == 0) {
-        return;
+        return false;
     }
 
     const bool is_certain = unreached.callers > 1;
@@ -91,7 +98,7 @@ static void find_unreached_build(struct problems *problems, qvt_slice service, c
         since_us = traffic_now_us(traffic) - FAILING_UNSERVED_US;
     }
     if (has_served_since(traffic, service, current, since_us)) {
-        return;
+        return false;
     }
 
     const struct mirror_silo *silo = unreached.silo;
@@ -107,11 +114,108 @@ static void find_unreached_build(struct problems *problems, qvt_slice service, c
                  UTF8_SHORT(service), UTF8_SHORT(silo->address), silo->port,
                  is_certain ? "The silos have registered a wrong address, or hang, or the network blocks them"
                             : "Either the silos have registered a wrong address, or that caller's network is broken");
+    return true;
 }
+
+/* ---- the warning about lost calls ---- */
+
+/* A current build of a service, or a current version of an actor type. */
+struct lossy_build {
+    struct owner owner;
+    qvt_slice name;
+    uint64_t key;
+    struct build_losses losses;
+    struct endpoint_name given_up; /* as proxies_given_up_endpoint */
+};
+
+enum { SENTENCES_MAX = 512 };
+
+static void add_count(char text[SENTENCES_MAX], const char *name, uint64_t count)
+{
+    if (count > 0) {
+        (void)utf8_append(text, SENTENCES_MAX, "%s%s: %" PRIu64, text[0] == '\0' ? "" : ", ", name, count);
+    }
+}
+
+/* Says where the calls were lost, as far as that is known. */
+static void describe_places(char text[SENTENCES_MAX], const struct lossy_build *build)
+{
+    if (build->losses.silo != NULL) {
+        (void)utf8_append(text, SENTENCES_MAX, ". Most of them were on silo \"%s\"",
+                          UTF8_SHORT(build->losses.silo->id));
+    }
+    if (build->losses.counts.unanswered == 0 || build->given_up.text[0] == '\0') {
+        return;
+    }
+
+    const bool has_name = strcmp(build->given_up.text, ENDPOINT_OTHER_NAME) != 0;
+    (void)utf8_append(text, SENTENCES_MAX,
+                      ". Users gave up most often at %s. If this endpoint is a long poll, see --tolerate-endpoint; the "
+                      "guard then ignores its hangs too",
+                      has_name ? build->given_up.text : "an endpoint that has too few users to be named");
+}
+
+/* The warning does not advise tolerate.failures, because that would weaken the guard too. */
+static void warn_of_losses(struct problems *problems, const struct lossy_build *build)
+{
+    const struct owner owner = build->owner;
+    const struct loss_counts *counts = &build->losses.counts;
+    const Quark__Version__V1__Tolerance tolerance = mirror_owner_tolerance(problems->mirror, owner);
+    if (!loss_warnings_judge(&controller_calls(problems->cluster->controller)->loss_warnings, build->key, counts,
+                             tolerance_failure_share(&tolerance), traffic_now_us(traffic_of(problems)))) {
+        return;
+    }
+
+    struct problem problem = {.kind = PROBLEM_KIND_CURRENT_BUILD_LOSES_CALLS,
+                              .severity = SEVERITY_WARNING,
+                              .subject = owner.name,
+                              .details = {owner.kind->list_command, .arguments = {owner.name}}};
+    if (build->losses.silo != NULL) {
+        problem_silos_add(&problem.silos, build->losses.silo);
+        problem.details = problem_silos_advice(&problem.silos, "silo get");
+    }
+
+    char kinds[SENTENCES_MAX] = "", places[SENTENCES_MAX] = "";
+    add_count(kinds, "failed", counts->failed);
+    add_count(kinds, "unanswered", counts->unanswered);
+    add_count(kinds, "reports of no answer", counts->silences);
+    describe_places(places, build);
+
+    problems_add(problems, &problem,
+                 "the current %s %s of \"%s\" has lost %" PRIu64 " of %" PRIu64 " %s in the last minute (%s)%s",
+                 owner.kind->build_noun, UTF8_SHORT(build->name), UTF8_SHORT(owner.name), loss_counts_lost(counts),
+                 loss_counts_all(counts), problems_words(problems, owner).calls, kinds, places);
+}
+
+static struct endpoint_name find_given_up_endpoint(const struct problems *problems, qvt_slice actor_type)
+{
+    return proxies_given_up_endpoint(controller_proxies(problems->cluster->controller), actor_type);
+}
+
+static void find_service_losses(struct problems *problems, qvt_slice service, const struct build *current)
+{
+    const struct mirror_silo *sample = current->sample;
+    const uint64_t key = mirror_silo_build_key(sample);
+    struct lossy_build build = {
+        .owner = owner_service(service),
+        .name = service_build_name(current),
+        .key = key,
+        .losses = losses_of_build(failing_silos_of(problems), mirror_service(problems->mirror, service), key),
+    };
+
+    qvt_slice versions = sample->versions, actor_type;
+    while (build.given_up.text[0] == '\0' && silo_view_next_type(&versions, &actor_type)) {
+        build.given_up = find_given_up_endpoint(problems, actor_type);
+    }
+    warn_of_losses(problems, &build);
+}
+
+/* ---- the current builds of services, and the current versions of other types ---- */
 
 void problems_of_service_calls(struct problems *problems, qvt_slice service, const struct build *current)
 {
-    if (current == NULL || current->sample == NULL || current->silos.running == 0) {
+    if (current == NULL || current->sample == NULL || current->silos.running == 0 ||
+        problems_wants_only_warnings(problems)) {
         return;
     }
 
@@ -123,31 +227,55 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
         add_calls(&sum, traffic, traffic_find(traffic, traffic_key_of_build(actor_type, service, build)));
     }
 
-    judge_calls(problems, owner_service(service), build, &sum);
-    find_unreached_build(problems, service, current);
+    const bool fails = find_failing_build(problems, owner_service(service), build, &sum);
+    const bool is_unreached = find_unreached_build(problems, service, current);
+    if (!fails && !is_unreached) {
+        find_service_losses(problems, service, current);
+    }
 }
 
 /* If a type has no current version, each version that runs counts as current. */
-static bool runs_as_current(const struct mirror *mirror, qvt_slice actor_type, qvt_slice text)
+static bool runs_as_current(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version)
 {
     const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+    return (state == NULL || state->placement.current == NULL || placement_is(state->placement.current, version)) &&
+           mirror_version_facts(mirror, actor_type, version).silos.running > 0;
+}
+
+static void examine_version(struct problems *problems, const struct traffic_entry *entry, struct shared_losses *shared)
+{
+    const qvt_slice actor_type = qvt_slice_text(entry->actor_type), name = qvt_slice_text(entry->version);
     struct semver version;
-    return semver_read(&version, text) &&
-           (state == NULL || state->placement.current == NULL || placement_is(state->placement.current, &version)) &&
-           mirror_version_facts(mirror, actor_type, &version).silos.running > 0;
+    if (!semver_read(&version, name) || !runs_as_current(problems->mirror, actor_type, &version)) {
+        return;
+    }
+
+    struct recent_calls sum = {.in_short_time.ok = 0};
+    add_calls(&sum, traffic_of(problems), entry);
+    if (find_failing_build(problems, owner_type(actor_type), name, &sum)) {
+        return;
+    }
+
+    const struct lossy_build build = {
+        .owner = owner_type(actor_type),
+        .name = name,
+        .key = entry->key.hash,
+        .losses = losses_of_version(failing_silos_of(problems), shared, actor_type, &version, &sum.in_long_time),
+        .given_up = find_given_up_endpoint(problems, actor_type),
+    };
+    warn_of_losses(problems, &build);
 }
 
 void problems_of_version_calls(struct problems *problems)
 {
+    struct shared_losses shared = {.of_sets.count = 0};
     const struct traffic_entry *entry;
     for (size_t cursor = 0; (entry = traffic_next(traffic_of(problems), &cursor)) != NULL;) {
-        const qvt_slice actor_type = qvt_slice_text(entry->actor_type), version = qvt_slice_text(entry->version);
-        if (entry->service[0] == '\0' && runs_as_current(problems->mirror, actor_type, version)) {
-            struct recent_calls sum = {.in_short_time.ok = 0};
-            add_calls(&sum, traffic_of(problems), entry);
-            judge_calls(problems, owner_type(actor_type), version, &sum);
+        if (entry->service[0] == '\0') {
+            examine_version(problems, entry, &shared);
         }
     }
+    shared_losses_deinit(&shared);
 }
 
 /* ---- single silos ---- */
@@ -157,6 +285,9 @@ void problems_of_version_calls(struct problems *problems)
 static const char *advise_on_failing_silo(struct problems *problems, struct problem *problem,
                                           const struct mirror_silo *silo, const struct failing_silo *failing)
 {
+    if (!failing->is_certain) {
+        return "Only one caller reports this, so the fault may also lie with that caller, or with one actor";
+    }
     if (silo->peer_port != 0 && failing->streak.silences > 0) {
         return "Then stop its process with SIGKILL, because a silo that hangs cannot hand its homes over";
     }
@@ -170,20 +301,13 @@ static const char *advise_on_failing_silo(struct problems *problems, struct prob
 
 bool problems_of_silo_calls(struct problems *problems, const struct mirror_silo *silo)
 {
-    /* If the list is full, the others are only counted. That needs no search for each silo of a large cluster. */
-    uint32_t *count = &problems->counts[SEVERITY_CRITICAL][PROBLEM_KIND_SILO_FAILS];
-    if (*count >= PROBLEMS_LISTED_MAX) {
-        *count = (uint32_t)failing_silos_of(problems)->found.count;
-        return false;
-    }
-
     const struct failing_silo *failing = failing_silos_find(failing_silos_of(problems), silo);
     if (failing == NULL) {
         return false;
     }
 
     struct problem problem = {.kind = PROBLEM_KIND_SILO_FAILS,
-                              .severity = SEVERITY_CRITICAL,
+                              .severity = failing->is_certain ? SEVERITY_CRITICAL : SEVERITY_WARNING,
                               .subject = silo->id,
                               .silos = {1, {silo->id}},
                               .details = {"silo get", .arguments = {silo->id}}};

@@ -73,6 +73,9 @@ void problems_add(struct problems *problems, const struct problem *problem, cons
 /* Whether the answer has room for the problem. If not, nobody needs its command. */
 bool problems_will_list(const struct problems *problems, const struct problem *problem);
 
+/* Whether the search only appends warnings to an answer, so that it may skip the kinds that are no such warnings. */
+bool problems_wants_only_warnings(const struct problems *problems);
+
 /* Whether that time of the wall clock was in the last hour. Problems that are over are shown for so long. */
 bool problems_is_recent(const struct problems *problems, int64_t wall_us);
 
@@ -140,10 +143,10 @@ void problems_of_format(struct problems *problems);
 
 /* ---- calls.c ---- */
 
-/* Finds out whether the service's current build fails most calls, or no caller reaches it. current: NULL is fine. */
+/* Finds out whether the service's current build fails or loses many calls, or no caller reaches it. current: NULL is fine. */
 void problems_of_service_calls(struct problems *problems, qvt_slice service, const struct build *current);
 
-/* Finds the current versions that fail most calls, for all silos without a service. */
+/* Finds the current versions that fail or lose many calls, for all silos without a service. */
 void problems_of_version_calls(struct problems *problems);
 
 /* Finds out whether the silo serves no call while its peers work. Returns whether it has added that problem. */

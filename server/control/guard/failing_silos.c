@@ -93,6 +93,13 @@ static bool is_lasting_fault(const struct silo_streak *streak, const struct peer
     return span_us >= SILO_CALLS_LASTING_US && (streak->failed >= FAILED_MIN || streak->silences > 0);
 }
 
+/* A caller that calls one stuck actor now and then avoids that actor's silo itself, so the silo cannot show that it
+ * works. Test: few_reports_of_one_caller_leave_a_doubt. */
+static bool is_certain_fault(const struct silo_summary *summary)
+{
+    return summary->streak.failed + summary->streak.silences >= FAILED_MIN || summary->silent_callers > 1;
+}
+
 static bool has_incarnation(const void *silo, const void *incarnation)
 {
     return ((const struct failing_silo *)silo)->incarnation == *(const uint64_t *)incarnation;
@@ -137,7 +144,8 @@ static void judge_silo(void *data, const struct mirror_silo *silo)
 
     const int64_t unserved_us = silo_calls_unserved_us(failing->calls, silo);
     if (unserved_us >= FAILING_UNSERVED_US && is_lasting_fault(&summary.streak, peers)) {
-        add_failing_silo(failing, silo, (struct failing_silo){silo->incarnation, unserved_us, summary.streak});
+        const struct failing_silo facts = {silo->incarnation, unserved_us, summary.streak, is_certain_fault(&summary)};
+        add_failing_silo(failing, silo, facts);
     }
 }
 

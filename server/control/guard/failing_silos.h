@@ -22,6 +22,7 @@ struct failing_silo {
     uint64_t incarnation;
     int64_t unserved_us;
     struct silo_streak streak;
+    bool is_certain; /* false: only a few reports of one caller speak against the silo */
 };
 
 /* The calls are borrowed. */

@@ -188,6 +188,8 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
             add_growth(&ledger->earlier_users, calls->earlier_users, last->earlier_users, 0);
             add_growth(&ledger->uncompared, calls->uncompared, last->uncompared, UINT64_MAX);
             add_growth(&ledger->excused, calls->excused, last->excused, UINT64_MAX);
+            silo_calls_count_unanswered(proxies->silo_calls, calls->incarnation,
+                                        growth_of(calls->unanswered, last->unanswered), now_us(proxies));
 
             if (report->rollout > before->rollout) {
                 /* A rollout has begun, so the calls that wait for a heartbeat are those of earlier users. */
@@ -241,6 +243,20 @@ struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, con
     const proxy_report *report;
     for (size_t cursor = 0; name.text[0] == '\0' && (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
         utf8_format(name.text, sizeof name.text, "%s", report->failing_endpoint);
+    }
+    return name;
+}
+
+struct endpoint_name proxies_given_up_endpoint(const struct proxies *proxies, qvt_slice actor_type)
+{
+    struct endpoint_name name = {""};
+    for (size_t i = 0; i < proxies->count; i++) {
+        const proxy_report *report = proxies->list[i].report;
+        const bool is_better = name.text[0] == '\0' || strcmp(name.text, ENDPOINT_OTHER_NAME) == 0;
+        if (is_better && report->given_up_endpoint[0] != '\0' &&
+            qvt_slice_equal(qvt_slice_text(report->actor_type), actor_type)) {
+            utf8_format(name.text, sizeof name.text, "%s", report->given_up_endpoint);
+        }
     }
     return name;
 }
@@ -464,9 +480,11 @@ static void merge_proxies(void *data, const struct store_value *values, size_t c
 static const struct exchange_subject SUBJECT = {
     .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .encode = encode_proxies, .decode = merge_proxies};
 
-void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker)
+void proxies_init(struct proxies *proxies, struct silo_calls *silo_calls, struct replica *replica, struct store *store,
+                  const char *tracker)
 {
-    *proxies = (struct proxies){.began_us = store_monotonic_us(store), .others_heard_us = INT64_MIN};
+    *proxies =
+        (struct proxies){.silo_calls = silo_calls, .began_us = store_monotonic_us(store), .others_heard_us = INT64_MIN};
     exchange_init(&proxies->exchange, &SUBJECT, proxies, replica, store, tracker);
 }
 

@@ -9,6 +9,7 @@
 #include "server/mirror/mirror.h"
 #include "server/record/table.h"
 #include "server/control/guard/proxy_presence.h"
+#include "server/control/guard/silo_calls.h"
 #include "server/control/exchange.h"
 
 enum { PROXY_SILOS_MAX = 4096 };
@@ -24,8 +25,9 @@ struct proxies {
         bool is_own; /* the report came to this tracker */
     } list[PROXIES_MAX];
     size_t count;
-    struct table ledgers; /* struct ledger */
-    uint64_t heartbeats;  /* how many have begun */
+    struct silo_calls *silo_calls; /* gets the unanswered requests */
+    struct table ledgers;          /* struct ledger */
+    uint64_t heartbeats;           /* how many have begun */
     struct exchange exchange;
     struct proxy_presence presence;
     int64_t began_us;   /* when the tracker started, or went on after a pause */
@@ -35,7 +37,8 @@ struct proxies {
 };
 
 /* Everything is borrowed. The proxies must stay until the replica is closed. */
-void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker);
+void proxies_init(struct proxies *proxies, struct silo_calls *silo_calls, struct replica *replica, struct store *store,
+                  const char *tracker);
 void proxies_deinit(struct proxies *proxies);
 
 /* Keeps a copy of the report, which is valid, without its votes. RESOURCE_EXHAUSTED, NO_MEMORY. */
@@ -54,6 +57,9 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
 
 /* The endpoint that a proxy of the type has seen fail most in both builds. Empty: none is known. */
 struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, const char *actor_type);
+
+/* The `given_up_endpoint` of a proxy of the type. A name is preferred to ENDPOINT_OTHER_NAME. Empty: none has one. */
+struct endpoint_name proxies_given_up_endpoint(const struct proxies *proxies, qvt_slice actor_type);
 
 /* The hangs that the type's proxies have seen on the target of the rollout with this number. */
 struct tally_hangs proxies_sum_hangs(const struct proxies *proxies, const char *actor_type, uint64_t rollout);

@@ -36,7 +36,7 @@ enum { BUCKET_S = 2, BUCKETS = 60 / BUCKET_S, LATELY_S = 20 };
 enum { MARKS_MAX = 2 };
 
 struct bucket {
-    uint32_t ok, failed, silences;
+    uint32_t ok, failed, silences, unanswered;
 };
 
 /* Says that one caller gets no answer from the silo. */
@@ -98,6 +98,7 @@ static void join_summaries(struct silo_summary *sum, const struct silo_summary *
     sum->ok += more->ok;
     sum->failed += more->failed;
     sum->silences += more->silences;
+    sum->unanswered += more->unanswered;
     sum->ok_lately += more->ok_lately;
     sum->silent_callers += more->silent_callers;
     sum->lasting_callers += more->lasting_callers;
@@ -266,6 +267,18 @@ void silo_calls_count_report(struct silo_calls *calls, const struct mirror_silo 
     }
 }
 
+void silo_calls_count_unanswered(struct silo_calls *calls, uint64_t incarnation, uint64_t requests, int64_t now_us)
+{
+    if (requests == 0) {
+        return;
+    }
+
+    struct entry *entry = entry_for_news(calls, incarnation, true, now_us);
+    if (entry != NULL) {
+        add_saturating(&current_bucket(entry, now_us)->unanswered, requests);
+    }
+}
+
 void silo_calls_count_silence(struct silo_calls *calls, const struct mirror_silo *silo, struct silo_caller *caller,
                               enum silence_kind kind, int64_t now_us)
 {
@@ -309,6 +322,7 @@ static struct silo_summary summarize_own(const struct entry *entry, int64_t now_
         own.ok += bucket->ok;
         own.failed += bucket->failed;
         own.silences += bucket->silences;
+        own.unanswered += bucket->unanswered;
         if (number >= first_lately) {
             own.ok_lately += bucket->ok;
         }

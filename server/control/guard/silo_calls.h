@@ -32,6 +32,7 @@ struct silo_streak {
 /* What trackers have heard of one silo. SiloSummary in exchange.proto explains the members. */
 struct silo_summary {
     uint64_t ok, failed, silences;
+    uint64_t unanswered; /* as in RecentCalls; not exchanged, because each tracker gets the reports of all proxies */
     uint64_t ok_lately;
     uint64_t silent_callers, lasting_callers;
     int64_t heard_us, served_us;
@@ -41,7 +42,7 @@ struct silo_summary {
 /* Whether the silo has had calls or silences in the last minute. */
 static inline bool silo_summary_has_calls(const struct silo_summary *summary)
 {
-    return summary->ok > 0 || summary->failed > 0 || summary->silences > 0;
+    return summary->ok > 0 || summary->failed > 0 || summary->silences > 0 || summary->unanswered > 0;
 }
 
 /* Everything is borrowed. The calls must stay until the replica is closed. */
@@ -67,6 +68,9 @@ struct silo_report {
 /* Call it for each heartbeat, even if it has no calls. */
 void silo_calls_count_report(struct silo_calls *calls, const struct mirror_silo *silo, const struct silo_report *report,
                              int64_t now_us);
+
+/* Counts the growth of a proxy's ProxiedCalls.unanswered. It begins no streak. */
+void silo_calls_count_unanswered(struct silo_calls *calls, uint64_t incarnation, uint64_t requests, int64_t now_us);
 
 /* The lists of a WatchRequest. */
 enum silence_kind { NEWLY_SILENT, BRIEFLY_SILENT, STILL_SILENT };

@@ -70,6 +70,20 @@ struct image *mirror_last_rollout(const struct mirror *mirror, struct owner owne
     return mirror_rollout(mirror, record->last_rollout);
 }
 
+static const policy_message *find_policy(const struct mirror *mirror, qvt_slice name)
+{
+    const struct mirror_policy *policy = mirror_policy(mirror, name);
+    return policy == NULL ? NULL : policy_of(policy->image);
+}
+
+Quark__Version__V1__Tolerance mirror_owner_tolerance(const struct mirror *mirror, struct owner owner)
+{
+    struct rollout_settings settings;
+    rollout_settings_resolve(&settings, NULL, find_policy(mirror, owner.name),
+                             find_policy(mirror, qvt_slice_make(NULL, 0)), NULL);
+    return settings.tolerance;
+}
+
 qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error)
 {
     return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "%s \"%s\" has no rollout", owner.kind->noun,

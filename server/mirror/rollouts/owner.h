@@ -74,6 +74,10 @@ struct image *mirror_owner_record(const struct mirror *mirror, struct owner owne
 /* The newest rollout of the owner; NULL: it never had one. */
 struct image *mirror_last_rollout(const struct mirror *mirror, struct owner owner);
 
+/* What the owner's policy and the cluster's default tolerate now. An open rollout keeps the values from its start. The
+ * result borrows from the mirror. */
+Quark__Version__V1__Tolerance mirror_owner_tolerance(const struct mirror *mirror, struct owner owner);
+
 /* Returns NOT_FOUND, reason ROLLOUT_NOT_FOUND. */
 QVT_MUST_CHECK qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error);
 

@@ -108,6 +108,19 @@ struct build_silos mirror_type_silos(const struct mirror *mirror, qvt_slice acto
     return silos;
 }
 
+void mirror_visit_version_sets(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version,
+                               void (*visit)(void *data, const struct version_set *set), void *data)
+{
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct type_set *offer = &type->sets[i];
+        if (offer->runs && semver_compare(&offer->version->semver, version) == 0 &&
+            set_uses_type_state(mirror, offer->set)) {
+            visit(data, offer->set);
+        }
+    }
+}
+
 void version_set_visit_silos(const struct version_set *set, silo_visitor visit, void *data)
 {
     for (uint32_t i = 0; set->silos.running > 0 && i < set->member_count; i++) {

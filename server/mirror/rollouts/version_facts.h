@@ -58,6 +58,10 @@ struct version_set;
 /* The set that mirror_alike_silos counts. NULL: the silo has no actor types. */
 const struct version_set *mirror_alike_set(const struct mirror_silo *silo);
 
+/* Visits the sets of running silos that mirror_version_facts counts. */
+void mirror_visit_version_sets(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version,
+                               void (*visit)(void *data, const struct version_set *set), void *data);
+
 void version_set_visit_silos(const struct version_set *set, silo_visitor visit, void *data);
 void mirror_visit_type_silos(const struct mirror *mirror, qvt_slice actor_type, silo_visitor visit, void *data);
 

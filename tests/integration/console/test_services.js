@@ -52,6 +52,20 @@ scenes({
     await inspectOnPhone(page, 'failing-silo');
   },
 
+  async 'the overview names a silo that loses many calls, and its page counts the unanswered ones'({ start, open }) {
+    const tracker = await start();
+    for (let n = 0; n < 2; n++) await deploy(tracker, OLD, n);
+    const { silo: { incarnation } } = await tracker.call('GET', `silos/${podName(OLD, 1)}`);
+    for (const [index, unanswered] of [0, 100].entries()) {
+      await tracker.call('POST', 'actor-types/CartActor/proxies', { proxyId: 1, report: index + 1, silos: [{ incarnation, unanswered }] });
+    }
+    for (let n = 0; n < 2; n++) await tracker.heartbeat(podName(OLD, n), { calls: [calls('CartActor', '2.4.0', 100, 0)] });
+
+    const page = await open(tracker);
+    await see(page.locator('.problem').first(), new RegExp(`lost 100 of 300 .*${podName(OLD, 1)}`));
+    await see(card(await open(tracker, '#service?name=orders'), 'Silos'), '100 unanswered');
+  },
+
   async 'after a rollback in the last step, the console says how many actors are left and what to do'({ start, open }) {
     const tracker = await start();
     await releaseUntil(tracker, 1);

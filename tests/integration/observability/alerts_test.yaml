@@ -471,6 +471,22 @@ tests:
           - {labels: 'ALERTS{alertname="QvtCurrentBuildUnreached", alertstate="firing", cluster="default", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtStoreLost", alertstate="firing", cluster="blue", severity="critical"}', value: 1}
 
+  - name: a build loses calls, and one caller reports a silo
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="default", kind="CURRENT_BUILD_LOSES_CALLS", severity="warning"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="blue", kind="SILO_FAILS", severity="warning"}
+        values: 1x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtCurrentBuildLosesCalls", alertstate="firing", cluster="default", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="QvtSiloFails", alertstate="firing", cluster="blue", severity="warning"}', value: 1}
+
   - name: one disk hangs, and another database is deleted
     interval: 10s
     input_series:

@@ -65,7 +65,6 @@ qvtctl_tests(soak FILES idle_connections many_streams)
 sampled_tests(endpoints CI
     Endpoints.test_each_answer_has_its_kind_and_its_time
     Endpoints.test_a_removed_endpoint_asks_once_and_a_tolerated_one_never)
-sampled_tests(hangs CI Hangs.test_a_finding_says_that_callers_gave_up_and_its_advice_works)
 sampled_tests(holds CI Quick.test_a_drain_cuts_the_request_that_keeps_a_slot SLOW Slow)
 sampled_tests(pin_drains CI Quick.test_a_stop_waits_for_a_new_user_but_not_for_a_scraper SLOW Slow)
 sampled_tests(pin_guard CI Haproxy)
@@ -79,6 +78,12 @@ sampled_tests(sites CI OpenTabs)
 sampled_tests(starting CI Starting.test_a_pin_holds_while_a_new_proxy_waits_for_a_slow_check)
 sampled_tests(testers CI Tracker Proxy.test_only_the_token_leads_to_the_target_until_a_rollback)
 sampled_tests(trial CI Pages.test_a_broken_build_is_rolled_back_with_its_first_fault SLOW LastingFaults)
+
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_hangs.py")
+set(sample Hangs.test_a_finding_says_that_callers_gave_up_and_its_advice_works BetweenRollouts)
+qvt_script_test(integration_qvtctl_hangs_sample COMMAND ${run} ${sample} LABELS integration)
+qvt_script_test(integration_qvtctl_hangs COMMAND ${run} --except ${sample} Incidents LABELS integration long soak)
+qvt_script_test(integration_qvtctl_hangs_incidents COMMAND ${run} Incidents LABELS integration soak incidents TIMEOUT 900)
 
 # The class Manual compiles a server in Go.
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_grpc.py")

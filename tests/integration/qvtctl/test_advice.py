@@ -129,6 +129,25 @@ class Silos(AdviceCase):
     def test_current_build_fails(self):
         self.heartbeat("a", calls=[{"actorType": "Order", "version": "1.0.0", "failed": 100}])
         self.follow_status("CURRENT_BUILD_FAILS")
+        self.assertEqual([], self.problems("CURRENT_BUILD_LOSES_CALLS"))
+
+    def test_current_build_loses_calls(self):
+        self.heartbeat("a", calls=[{"actorType": "Order", "version": "1.0.0", "ok": 50, "failed": 50}])
+        self.heartbeat("b", calls=[{"actorType": "Order", "version": "1.0.0", "ok": 100}])
+        problem = self.problem("CURRENT_BUILD_LOSES_CALLS", "warning")
+        self.assertRegex(problem["text"], 'v1 of "orders" has lost 50 of 200 calls .*failed: 50.* on silo "a"')
+        self.assertNotIn("command", problem)
+        self.follow_status("CURRENT_BUILD_LOSES_CALLS")
+
+        self.do("policy update orders --tolerate-failures 21%")
+        self.assertEqual([], self.kinds())
+
+    def test_only_the_type_that_loses_calls_is_named_if_its_silos_have_no_service(self):
+        self.silo("plain", types=["Cart", "Stock"])
+        self.heartbeat("plain", calls=[{"actorType": "Cart", "version": "1.0.0", "ok": 70, "failed": 30},
+                                       {"actorType": "Stock", "version": "1.0.0", "ok": 100}])
+        problem, = self.problems("CURRENT_BUILD_LOSES_CALLS")
+        self.assertIn('version 1.0.0 of "Cart" has lost 30 of 100 calls', problem["text"])
 
     def test_contract_conflict(self):
         self.silo("odd", info={"contractFingerprint": "3"})

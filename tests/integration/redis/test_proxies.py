@@ -31,10 +31,10 @@ class TestProxies(redis_harness.TestCase, DrainCase):
     def view(self):
         return self.two.curl("GET", f"{PATH}?incarnations={self.incarnation}").json
 
-    def report_totals(self, ok, failed):
+    def report_totals(self, ok, failed, **more):
         """Returns when the other tracker has the report too. It shows that by the term of a quiet move."""
         moves = [{"slot": 1, "targetTerm": str(self.reports + 1)}]
-        self.report(silo={"totals": {"ok": ok, "failed": failed}}, quietMoves=moves)
+        self.report(silo={"totals": {"ok": ok, "failed": failed}, **more}, quietMoves=moves)
         until(lambda: self.view().get("quietMoves") == moves)
 
     def counts(self, calls, failed, own=None):
@@ -54,6 +54,19 @@ class TestProxies(redis_harness.TestCase, DrainCase):
         self.counts(151, 1)
         self.report_totals(1160, 1)
         self.counts(161, 3, own=(8, 2))  # the silo sees failures that the proxy takes for successes
+
+    def test_each_tracker_counts_an_unanswered_request_once_and_the_guard_does_not(self):
+        def unanswered(tracker):
+            return int(tracker.curl("GET", "/v1/silos/new").json["silo"].get("recentCalls", {}).get("unanswered", 0))
+
+        self.report_totals(0, 0)
+        for total in (30, 30, 45):
+            self.report_totals(10, 0, unanswered=total)
+        self.counts(10, 0)
+
+        # The second tracker has published its counts when the first one shows the calls.
+        until(lambda: self.one.curl("GET", "/v1/silos/new").json["silo"].get("recentCalls", {}).get("ok"))
+        self.assertEqual([45, 45], [unanswered(self.one), unanswered(self.two)])
 
     def test_a_silo_is_starting_while_one_proxy_says_so(self):
         self.report(1, {"starting": True})

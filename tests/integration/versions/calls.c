@@ -12,6 +12,8 @@
 
 enum { ACTORS = 1000, ANSWER_TIMEOUT_MS = 30000, RETRIES = 50, RETRY_PAUSE_MS = 100, IDLE_TURN_MS = 100 };
 
+enum { BATCH_GAP_MS = 10 };
+
 /* As in examples/orders/caller.c, a silo that has refused a call for a second counts as silent. */
 enum { REFUSALS_AS_SILENCE = 10 };
 
@@ -122,15 +124,34 @@ static struct answer pick_and_call(qvt_client *client, unsigned type_index, cons
     return answer;
 }
 
+/* The library takes each of these picks for an answered call. */
+static void pick_for_batch(qvt_client *client, unsigned type_index)
+{
+    for (int i = 0; i < options_number("batch", 0); i++) {
+        char actor_id[32];
+        snprintf(actor_id, sizeof actor_id, "actor-%d", i);
+        qvt_find_request request = request_for(type_index);
+        request.actor_id = actor_id;
+
+        qvt_find_result *picked;
+        if (qvt_client_pick(&picked, client, &request, NULL) == QVT_OK) {
+            qvt_find_result_free(picked);
+        }
+        poll(NULL, 0, BATCH_GAP_MS);
+    }
+}
+
 struct answer calls_make(qvt_client *client, bool is_from_silo)
 {
     static atomic_uint calls_made;
     const unsigned number = atomic_fetch_add(&calls_made, 1), type_index = number % count_types();
     struct call call = {.is_from_silo = is_from_silo};
     snprintf(call.actor_id, sizeof call.actor_id, "actor-%u", number % ACTORS);
-    if (options_has("actor")) {
+    if (options_has("actor") && number % (unsigned)options_number("actor_every", 1) == 0) {
         snprintf(call.actor_id, sizeof call.actor_id, "%s", options_text("actor"));
     }
+
+    pick_for_batch(client, type_index);
 
     const int attempts = options_has("without_retry") ? 1 : 1 + RETRIES;
     struct answer answer = pick_and_call(client, type_index, &call, 1);

@@ -14,6 +14,8 @@
  *   name=NAME        the `caller` of the picks
  *   every_ms=N       the pause between two calls of calls_wait_for_turn
  *   actor=ID         all calls go to this actor
+ *   actor_every=N    only every Nth call goes to that actor
+ *   batch=N          each call carries N more actors, for which the program has picked before, 10 ms apart
  *   timeout_ms=N     how long a call waits for its answer; the default is 30 s
  *   cut_off_from=ID  no call reaches a silo whose id begins so
  *   without_id       the picks have no actor id

@@ -15,6 +15,9 @@ from imports import until
 # A silo learns the standing of its build from the answer to a heartbeat.
 TWO_HEARTBEATS_S = 10
 
+# The default of --build-gone-after.
+BUILD_GONE_S = 120
+
 
 class Loss(enum.Enum):
     """What the callers see if no operator acts."""
@@ -37,7 +40,8 @@ class Incident:
 class LookAlike:
     play: Callable
     loss: Loss
-    may_raise: str = ""  # the kind of a critical problem that is true
+    may_raise: str = ""  # the severity and kind of a problem that is true
+    clean_after_s: int | None = None  # from then on, the status has no warning either
     needs_redis: bool = False
 
 
@@ -57,6 +61,24 @@ def one_silo_with_homes_fails(stage):
 def one_silo_hangs(stage):
     stage.run_service()
     stage.switch("a-1", "hangs").touch()
+
+
+def one_silo_fails_half_of_its_calls(stage):
+    stage.run_service()
+    stage.switch("a-1", "half-fails").touch()
+
+
+def drain_the_named_silo(stage, text):
+    silo_id, = re.findall('on silo "(.*?)"', text)
+    stage.qvtctl("silo", "drain", silo_id)
+
+
+def a_batch_caller_meets_a_release_with_a_wrong_address(stage):
+    stage.deploy("a")
+    stage.until_listed("a", "PROVEN +current")
+    stage.qvtctl("policy", "update", "orders", "--steps=50%:1h,100%:1h")
+    stage.add_caller(batch=100, without_retry=True)
+    stage.deploy("b", address="127.0.0.2")
 
 
 def the_first_build_has_a_wrong_address(stage):
@@ -134,6 +156,37 @@ def a_machine_wakes_after_four_releases(stage):
     stage.wake("a")
 
 
+def deploy_a_build_from_four_releases_ago(stage):
+    stage.deploy("a")
+    stage.until_listed("a", "PROVEN +current")
+    for old, new in ("ab", "bc", "cd", "de"):
+        stage.accept(new)
+        stage.retire(old)
+    stage.deploy("a")
+
+
+def a_silo_wakes_after_a_return_to_an_old_build(stage):
+    deploy_a_build_from_four_releases_ago(stage)
+    sleeper, *others = stage.silos_of("orders-e-")
+    sleeper.process.send_signal(signal.SIGSTOP)
+    for silo in others:
+        silo.stop()
+    until(lambda: stage.is_listed("a", "PROVEN +current"), 2 * BUILD_GONE_S, what="the return to a")
+
+    stage.wrong_builds.add("e")
+    stage.add_two_callers()
+    sleeper.process.send_signal(signal.SIGCONT)
+    stage.until_listed("e", r"\S+ +\S+ +1 ")
+
+
+def a_release_of_an_old_build_is_cancelled(stage):
+    deploy_a_build_from_four_releases_ago(stage)
+    stage.add_two_callers()
+    stage.qvtctl("rollout", "start", "orders", "a")
+    stage.retire("a")
+    until(lambda: stage.rollout_state("orders") != "RUNNING", 2 * BUILD_GONE_S, what="the end of the rollout")
+
+
 def a_silo_stops_while_the_trackers_are_down(stage):
     stage.run_service()
     stage.kill_trackers()
@@ -161,6 +214,35 @@ def a_quiet_service_fails_a_few_calls(stage):
     stage.deploy("a")
     stage.switch("a-1", "fails").touch()
     stage.add_caller(every_ms=1500)
+
+
+def one_call_in_thirty_fails(stage):
+    stage.deploy("a", bad_actor="poisoned")
+    stage.add_two_callers(actor="poisoned", actor_every=30)
+
+
+def an_outage_ends(stage):
+    all_silos_share_an_outage(stage)
+    time.sleep(15)
+    for silo in ("a-1", "a-2", "a-3"):
+        stage.switch(silo, "fails").unlink()
+
+
+def one_actor_is_stuck(stage):
+    """The only caller avoids each silo on which it has met the actor, so that silo cannot show that it works."""
+    stage.deploy("a", stuck_actor="stuck")
+    stage.add_caller(actor="stuck", actor_every=6, every_ms=200, timeout_ms=1000)
+
+
+def the_cluster_is_deleted_on_purpose(stage):
+    stage.deploy("a")
+    stage.until_listed("a", "PROVEN +current")
+    stage.qvtctl("cluster", "delete", "default", "--force")
+
+    until(lambda: "orders" in stage.run_qvtctl("services").stdout, what="a silo that has registered again")
+    stage.until_listed("a", "PROVEN +current +3")
+    stage.set_mode("backward")
+    stage.add_two_callers()
 
 
 def the_callers_pause(stage):
@@ -204,6 +286,9 @@ SCENES = [
     Incident(one_silo_fails, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
     Incident(one_silo_with_homes_fails, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
     Incident(one_silo_hangs, Loss.LASTING, "CRITICAL SILO_FAILS orders-a-1"),
+    Incident(one_silo_fails_half_of_its_calls, Loss.LASTING, "WARNING CURRENT_BUILD_LOSES_CALLS orders",
+             follow_text=drain_the_named_silo),
+    Incident(a_batch_caller_meets_a_release_with_a_wrong_address, Loss.BRIEF),
     Incident(the_first_build_has_a_wrong_address, Loss.LASTING, "CRITICAL CURRENT_BUILD_UNREACHED orders",
              follow_text=release_the_right_address),
     Incident(the_only_caller_meets_a_wrong_address, Loss.LASTING, "WARNING CURRENT_BUILD_UNREACHED orders",
@@ -211,11 +296,17 @@ SCENES = [
     Incident(the_store_is_lost, Loss.LASTING, "CRITICAL STORE_LOST default", follow_text=run_the_quoted_restore),
     Incident(the_restore_comes_before_the_silos, Loss.BRIEF),
     Incident(a_machine_wakes_after_four_releases, Loss.NONE),
+    Incident(a_silo_wakes_after_a_return_to_an_old_build, Loss.NONE),
+    Incident(a_release_of_an_old_build_is_cancelled, Loss.NONE),
     Incident(a_silo_stops_while_the_trackers_are_down, Loss.NONE),
     Incident(a_silo_stops_while_the_trackers_hang, Loss.NONE),
 
-    LookAlike(all_silos_share_an_outage, Loss.LASTING, may_raise="CURRENT_BUILD_FAILS"),
+    LookAlike(all_silos_share_an_outage, Loss.LASTING, may_raise="CRITICAL CURRENT_BUILD_FAILS"),
     LookAlike(a_quiet_service_fails_a_few_calls, Loss.LASTING),
+    LookAlike(one_call_in_thirty_fails, Loss.LASTING, clean_after_s=0),
+    LookAlike(an_outage_ends, Loss.BRIEF, may_raise="CRITICAL CURRENT_BUILD_FAILS", clean_after_s=65),
+    LookAlike(one_actor_is_stuck, Loss.LASTING, may_raise="WARNING SILO_FAILS"),
+    LookAlike(the_cluster_is_deleted_on_purpose, Loss.NONE, clean_after_s=0),
     LookAlike(the_callers_pause, Loss.NONE),
     LookAlike(a_canary_fails, Loss.BRIEF),
     LookAlike(one_busy_actor_always_fails, Loss.LASTING),

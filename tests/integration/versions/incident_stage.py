@@ -41,13 +41,14 @@ class IncidentStage(Story):
         return {"hosts": "Order", "version": "1.1.0", **self.options}
 
     def switch(self, silo, fault):
-        """While this file exists, the silo has the fault "fails" or "hangs". `silo` is a name such as a-1."""
+        """While this file exists, the silo has the fault "fails", "half-fails" or "hangs". `silo` is a name such as a-1."""
         return Path(self.folder, f"{silo}.{fault}")
 
     def deploy(self, build, count=3, **options):
         for number in range(1, count + 1):
             silo = f"{build}-{number}"
-            self.options = {"fault_file": self.switch(silo, "fails"), "hang_file": self.switch(silo, "hangs"), **options}
+            self.options = {"fault_file": self.switch(silo, "fails"), "half_fault_file": self.switch(silo, "half-fails"),
+                            "hang_file": self.switch(silo, "hangs"), **options}
             self.start_silo("orders", build, number)
         self.until_serving(f"orders-{build}-", count=count)
         self.options = {}
@@ -56,8 +57,11 @@ class IncidentStage(Story):
         """`qvtctl release` calls this."""
         self.deploy(build)
 
+    def is_listed(self, build, standing):
+        return re.search(rf"(?m)^orders +{build} +{standing}", self.qvtctl("services"))
+
     def until_listed(self, build, standing):
-        until(lambda: re.search(rf"(?m)^orders +{build} +{standing}", self.qvtctl("services")), what=f"{build} {standing}")
+        until(lambda: self.is_listed(build, standing), what=f"{build} {standing}")
 
     def accept(self, build):
         self.deploy(build)
@@ -89,7 +93,8 @@ class IncidentStage(Story):
     # --- callers
 
     def add_caller(self, **options):
-        return self.start_caller(f"caller-{len(self.callers) + 1}", "Order", "1.0.0", timeout_ms=ANSWER_TIMEOUT_MS, **options)
+        options = {"timeout_ms": ANSWER_TIMEOUT_MS, **options}
+        return self.start_caller(f"caller-{len(self.callers) + 1}", "Order", "1.0.0", **options)
 
     def add_two_callers(self, **options):
         for _ in range(2):

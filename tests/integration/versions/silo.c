@@ -6,8 +6,10 @@
  *   uncounted                         the silo reports no calls to the tracker
  *   address=ADDRESS                   the silo registers this address, although it listens on 127.0.0.1
  *   fault_file=FILE                   each call fails while this file exists
+ *   half_fault_file=FILE              every second call fails while this file exists
  *   hang_file=FILE                    the silo answers and reports no call while this file exists
  *   bad_actor=ID                      each call of this actor fails
+ *   stuck_actor=ID                    the silo counts each call of this actor as failed, and sends no answer
  *   announces                         the silo finds each type that it calls, once at its start
  *   relays                            the silo treats a call from another silo like a call from outside
  *
@@ -99,6 +101,20 @@ static bool names_existing_file(const char *option)
     return options_has(option) && access(options_text(option), F_OK) == 0;
 }
 
+static bool names_actor(const char *option, const struct call *call)
+{
+    return options_has(option) && strcmp(call->actor_id, options_text(option)) == 0;
+}
+
+static bool has_fault(const struct call *call)
+{
+    static atomic_uint calls_served;
+    if (atomic_fetch_add(&calls_served, 1) % 2 == 0 && names_existing_file("half_fault_file")) {
+        return true;
+    }
+    return names_actor("bad_actor", call) || names_existing_file("fault_file");
+}
+
 static struct answer answer_to(const struct call *call)
 {
     struct answer inner = {"ok"};
@@ -109,9 +125,7 @@ static struct answer answer_to(const struct call *call)
         return inner;
     }
 
-    const bool is_bad_actor = options_has("bad_actor") && strcmp(call->actor_id, options_text("bad_actor")) == 0;
-    const bool has_fault = is_bad_actor || names_existing_file("fault_file");
-    const char *verdict = has_fault || calls_answer_is(&inner, "bad") ? "bad" : "ok";
+    const char *verdict = has_fault(call) || calls_answer_is(&inner, "bad") ? "bad" : "ok";
     const char *inner_silos = inner.text + strcspn(inner.text, " ");
     struct answer answer;
     snprintf(answer.text, sizeof answer.text, "%s %.64s%.64s", verdict, options_text("id"), inner_silos);
@@ -125,6 +139,11 @@ static void serve_call(const struct call *call, struct reply *reply)
     }
 
     const char *type = options_text("hosts");
+    if (names_actor("stuck_actor", call)) {
+        qvt_client_note_method(qvt_silo_client(silo), type, call->actor_id, "Get", LATENCY_US, true);
+        return;
+    }
+
     if (options_has("homes")) {
         reply->answer = answer_to(call);
         const qvt_slice bytes = {.data = (const void *)reply, .len = sizeof *reply};

@@ -2,7 +2,7 @@
 """Plays the scenes of incident_scenes.py side by side, and judges them all by one rule:
 
 If an incident costs calls for a minute, the status names the cause, and its advice ends the loss.
-A look-alike raises no critical problem.
+A look-alike raises no critical problem, and some raise no warning either.
 """
 
 import sys
@@ -71,7 +71,14 @@ class Judge(IncidentStage):
         if isinstance(scene, Incident):
             self.judge_incident(scene, looks)
         else:
-            self.assertEqual([], self.alarms(problems_in(looks), except_kind=scene.may_raise))
+            self.judge_look_alike(scene, looks)
+
+    def judge_look_alike(self, scene, looks):
+        self.assertEqual([], self.alarms(problems_in(looks), allowed=scene.may_raise))
+
+        if scene.clean_after_s is not None:
+            late_problems = problems_in([look for look in looks if look.at_s >= scene.clean_after_s])
+            self.assertEqual([], [problem for problem in late_problems if problem.severity != "NOTICE"])
 
     def judge_incident(self, scene, looks):
         for problem in problems_in(looks):
@@ -101,9 +108,9 @@ class Judge(IncidentStage):
         return looks
 
     @staticmethod
-    def alarms(problems, except_kind=""):
-        return sorted({problem.title for problem in problems
-                       if (problem.severity == "CRITICAL" or problem.kind in CAUSES) and problem.kind != except_kind})
+    def alarms(problems, allowed=""):
+        return sorted({problem.title for problem in problems if problem.severity == "CRITICAL" or problem.kind in CAUSES
+                       if f"{problem.severity} {problem.kind}" != allowed})
 
     def follow_advice(self, scene):
         problem, = (problem for problem in read_problems(self.operators_tracker) if problem.title == scene.cause)

@@ -141,6 +141,18 @@ static void a_tolerated_long_poll_is_no_outage_after_its_rollout(void)
     EXPECT_EQUAL(leave(CURRENT, "/news", 100, 3000), 0);
 }
 
+static void a_tolerated_endpoint_hangs_on_no_build(void)
+{
+    static char path[] = "/news", *names[] = {path};
+    reset_hangs();
+    tolerated = (struct endpoint_list){names, 1};
+
+    answer(CURRENT, "/news", 100, 5);
+    answer(CURRENT, "/pay", 100, 5);
+    EXPECT_EQUAL(leave(CURRENT, "/news", 1, 3000), 0);
+    EXPECT_EQUAL(leave(CURRENT, "/pay", 1, 3000), 1);
+}
+
 static void the_paths_of_a_crawler_do_not_change_the_waits_of_other_endpoints(void)
 {
     reset_hangs();
@@ -164,4 +176,5 @@ SUITE_MAIN("proxy/hangs", SUITE_CASE(a_hang_lasts_twice_as_long_as_nine_in_ten_w
            SUITE_CASE(a_poll_that_the_current_build_never_answers_never_hangs),
            SUITE_CASE(an_unknown_endpoint_hangs_only_on_a_new_silo_that_has_served_nothing),
            SUITE_CASE(a_tolerated_long_poll_is_no_outage_after_its_rollout),
+           SUITE_CASE(a_tolerated_endpoint_hangs_on_no_build),
            SUITE_CASE(the_paths_of_a_crawler_do_not_change_the_waits_of_other_endpoints))

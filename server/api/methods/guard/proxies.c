@@ -8,6 +8,7 @@
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/ended_pins.h"
+#include "server/mirror/rollouts/owner.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/record/message_time.h"
@@ -259,6 +260,9 @@ static qvt_status check_endpoint_names(const proxy_report *report, qvt_error *er
     if (report->failing_endpoint[0] != '\0') {
         QVT_TRY(rollout_check_endpoint(report->failing_endpoint, "failing_endpoint", error));
     }
+    if (report->given_up_endpoint[0] != '\0') {
+        QVT_TRY(rollout_check_endpoint(report->given_up_endpoint, "given_up_endpoint", error));
+    }
     if (report->hung_calls > 0) {
         QVT_TRY(rollout_check_endpoint(report->hung_endpoint, "hung_endpoint", error));
     }
@@ -292,6 +296,31 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
     return QVT_OK;
 }
 
+/* If several services offer the type, only its own policy and the cluster's default apply. */
+static struct endpoint_list find_policy_endpoints(const struct mirror *mirror, const char *actor_type)
+{
+    struct owner owner;
+    (void)!mirror_resolve_owner(mirror, qvt_slice_text(actor_type), &owner, NULL);
+
+    const Quark__Version__V1__Tolerance tolerance = mirror_owner_tolerance(mirror, owner);
+    return (struct endpoint_list){tolerance.endpoints, tolerance.n_endpoints};
+}
+
+/* rollout: the open rollout of the type's service, or NULL. */
+static void encode_tolerated_endpoints(struct read *read, const char *actor_type, const rollout_message *rollout)
+{
+    struct endpoint_list tolerated;
+    if (rollout != NULL) {
+        tolerated = rollout_tolerated_endpoints(rollout);
+    } else {
+        tolerated = find_policy_endpoints(read->mirror, actor_type);
+    }
+
+    for (size_t i = 0; i < tolerated.count; i++) {
+        encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS, tolerated.names[i]);
+    }
+}
+
 static qvt_status report_proxy(struct read *read, const void *message, qvt_error *error)
 {
     const proxy_report *report = message;
@@ -305,10 +334,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
         calls->has_changed = true;
         encode_uint(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_USERS_MOVED,
                     rollout != NULL && rollout_has_moved_users(rollout));
-        for (size_t i = 0; rollout != NULL && i < rollout_tolerated_endpoints(rollout).count; i++) {
-            encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS,
-                        rollout->tolerate->endpoints[i]);
-        }
+        encode_tolerated_endpoints(read, report->actor_type, rollout);
     }
 
     for (size_t i = 0; i < report->n_silos; i++) {

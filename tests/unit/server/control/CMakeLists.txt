@@ -5,6 +5,7 @@ foreach(path IN ITEMS
 endforeach()
 
 qvt_test(server_control_failing_silos_test SOURCES guard/failing_silos_test.c LINK replica_world qvt_control test_support)
+qvt_test(server_control_losses_test SOURCES guard/losses_test.c LINK replica_world qvt_control test_support)
 qvt_test(server_control_proxy_presence_test SOURCES guard/proxy_presence_test.c LINK qvt_control test_support)
 qvt_test(server_control_traffic_test SOURCES guard/traffic_test.c LINK replica_world qvt_control test_support)
 

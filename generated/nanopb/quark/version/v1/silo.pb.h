@@ -107,6 +107,8 @@ typedef struct _quark_version_v1_RecentCalls {
     uint64_t failed;
     /* How often callers have reported that the silo did not answer. One report may stand for several calls. */
     uint64_t silences;
+    /* Not in `ok` or `failed`: the requests that proxies have reported as `ProxiedCalls.unanswered`. */
+    uint64_t unanswered;
 } quark_version_v1_RecentCalls;
 
 /* An earlier incarnation of a silo with homed types. A later one superseded it while its lease could still hold. */
@@ -294,7 +296,7 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_default, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
-#define quark_version_v1_RecentCalls_init_default {0, 0, 0}
+#define quark_version_v1_RecentCalls_init_default {0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_default {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_default {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
@@ -305,7 +307,7 @@ extern "C" {
 #define quark_version_v1_AssemblyVersionInfo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, false, quark_version_v1_StateSchema_init_zero, {{NULL}, NULL}, _quark_version_v1_Homed_MIN}
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
-#define quark_version_v1_RecentCalls_init_zero   {0, 0, 0}
+#define quark_version_v1_RecentCalls_init_zero   {0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_zero  {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_zero    {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
@@ -336,6 +338,7 @@ extern "C" {
 #define quark_version_v1_RecentCalls_ok_tag      1
 #define quark_version_v1_RecentCalls_failed_tag  2
 #define quark_version_v1_RecentCalls_silences_tag 3
+#define quark_version_v1_RecentCalls_unanswered_tag 4
 #define quark_version_v1_Predecessor_instance_id_tag 1
 #define quark_version_v1_Predecessor_incarnation_tag 2
 #define quark_version_v1_Predecessor_ended_tag   3
@@ -433,7 +436,8 @@ X(a, STATIC,   SINGULAR, UINT32,   streams,           5)
 #define quark_version_v1_RecentCalls_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   ok,                1) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            2) \
-X(a, STATIC,   SINGULAR, UINT64,   silences,          3)
+X(a, STATIC,   SINGULAR, UINT64,   silences,          3) \
+X(a, STATIC,   SINGULAR, UINT64,   unanswered,        4)
 #define quark_version_v1_RecentCalls_CALLBACK NULL
 #define quark_version_v1_RecentCalls_DEFAULT NULL
 
@@ -569,7 +573,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 /* quark_version_v1_SiloInfo_ActorTypeVersionsEntry_size depends on runtime parameters */
 #define quark_version_v1_Activity_size           30
 #define quark_version_v1_Health_size             36
-#define quark_version_v1_RecentCalls_size        33
+#define quark_version_v1_RecentCalls_size        44
 #define quark_version_v1_StateSchema_size        18
 
 #ifdef __cplusplus

@@ -423,7 +423,7 @@ PB_BIND(quark_version_v1_ProxiedCalls, quark_version_v1_ProxiedCalls, 2)
 PB_BIND(quark_version_v1_QuietMove, quark_version_v1_QuietMove, AUTO)
 
 
-PB_BIND(quark_version_v1_ReportProxyRequest, quark_version_v1_ReportProxyRequest, AUTO)
+PB_BIND(quark_version_v1_ReportProxyRequest, quark_version_v1_ReportProxyRequest, 2)
 
 
 PB_BIND(quark_version_v1_PinnedUsers, quark_version_v1_PinnedUsers, AUTO)

@@ -771,7 +771,7 @@ const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor =
   (ProtobufCMessageInit) quark__version__v1__activity__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__recent_calls__field_descriptors[3] =
+static const ProtobufCFieldDescriptor quark__version__v1__recent_calls__field_descriptors[4] =
 {
   {
     "ok",
@@ -809,16 +809,29 @@ static const ProtobufCFieldDescriptor quark__version__v1__recent_calls__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unanswered",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RecentCalls, unanswered),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__recent_calls__field_indices_by_name[] = {
   1,   /* field[1] = failed */
   0,   /* field[0] = ok */
   2,   /* field[2] = silences */
+  3,   /* field[3] = unanswered */
 };
 static const ProtobufCIntRange quark__version__v1__recent_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__recent_calls__descriptor =
 {
@@ -828,7 +841,7 @@ const ProtobufCMessageDescriptor quark__version__v1__recent_calls__descriptor =
   "Quark__Version__V1__RecentCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RecentCalls),
-  3,
+  4,
   quark__version__v1__recent_calls__field_descriptors,
   quark__version__v1__recent_calls__field_indices_by_name,
   1,  quark__version__v1__recent_calls__number_ranges,

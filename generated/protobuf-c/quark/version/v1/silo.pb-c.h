@@ -214,10 +214,14 @@ struct  Quark__Version__V1__RecentCalls
    * How often callers have reported that the silo did not answer. One report may stand for several calls.
    */
   uint64_t silences;
+  /*
+   * Not in `ok` or `failed`: the requests that proxies have reported as `ProxiedCalls.unanswered`.
+   */
+  uint64_t unanswered;
 };
 #define QUARK__VERSION__V1__RECENT_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__recent_calls__descriptor) \
-    , 0, 0, 0 }
+    , 0, 0, 0, 0 }
 
 
 /*

@@ -433,11 +433,12 @@ static inline qvt_status put_quark_version_v1_claimed_build(struct buf *out, con
 static inline qvt_status put_quark_version_v1_recent_calls(struct buf *out, const Quark__Version__V1__RecentCalls *message)
 {
     {
-        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX));
+        QVT_TRY(RESERVE(out, 4 * WIRE_HEAD_MAX));
         uint8_t *at = out->data + out->len;
         at = wire_write_uint(at, 1, message->ok);
         at = wire_write_uint(at, 2, message->failed);
         at = wire_write_uint(at, 3, message->silences);
+        at = wire_write_uint(at, 4, message->unanswered);
         out->len = (size_t)(at - out->data);
     }
     return QVT_OK;

@@ -77,6 +77,7 @@ enum {
     RECENT_CALLS_FIELD_OK = 1,
     RECENT_CALLS_FIELD_FAILED = 2,
     RECENT_CALLS_FIELD_SILENCES = 3,
+    RECENT_CALLS_FIELD_UNANSWERED = 4,
 };
 
 /* quark.version.v1.Predecessor */

@@ -46,6 +46,7 @@ static const struct json_field quark_version_v1_recent_calls_fields[] = {
     {"ok", ",\"ok\":", NULL, NULL},
     {"failed", ",\"failed\":", NULL, NULL},
     {"silences", ",\"silences\":", NULL, NULL},
+    {"unanswered", ",\"unanswered\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_recent_calls_json_type = {
     &quark__version__v1__recent_calls__descriptor, quark_version_v1_recent_calls_fields, false, NULL, NULL};

@@ -629,6 +629,7 @@ struct recent_calls_fields {
     uint64_t ok;
     uint64_t failed;
     uint64_t silences;
+    uint64_t unanswered;
 };
 
 static inline bool recent_calls_read(struct recent_calls_fields *out, qvt_slice bytes)
@@ -651,6 +652,11 @@ static inline bool recent_calls_read(struct recent_calls_fields *out, qvt_slice 
         case RECENT_CALLS_FIELD_SILENCES:
             if (field.type == WIRE_VARINT) {
                 out->silences = (uint64_t)field.value;
+            }
+            break;
+        case RECENT_CALLS_FIELD_UNANSWERED:
+            if (field.type == WIRE_VARINT) {
+                out->unanswered = (uint64_t)field.value;
             }
             break;
         default: break;

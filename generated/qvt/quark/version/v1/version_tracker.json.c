@@ -1488,6 +1488,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"neverPassed", ",\"neverPassed\":", NULL, NULL},
     {"lostPins", ",\"lostPins\":", NULL, NULL},
     {"closedGrpcCalls", ",\"closedGrpcCalls\":", NULL, NULL},
+    {"unanswered", ",\"unanswered\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1519,6 +1520,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"hungCalls", ",\"hungCalls\":", NULL, NULL},
     {"hungEndpoint", ",\"hungEndpoint\":", NULL, NULL},
     {"unansweredEndpoints", ",\"unansweredEndpoints\":", NULL, NULL},
+    {"givenUpEndpoint", ",\"givenUpEndpoint\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};

@@ -204,6 +204,43 @@ static void silences_at_another_tracker_count_until_they_expire(void)
     tear_down();
 }
 
+static bool is_certain(void)
+{
+    const struct failing_silo *failing = failing_silos_find(&of_silos.failing, world_silo(&world, "a"));
+    CU_ASSERT_PTR_NOT_NULL_FATAL(failing);
+    return failing->is_certain;
+}
+
+static void few_reports_of_one_caller_leave_a_doubt(void)
+{
+    set_up();
+    for (int i = 0; i < 9; i++) {
+        report_silence(0, NEWLY_SILENT);
+        run_s(5, &IDLE, &GOOD);
+    }
+    CU_ASSERT_FALSE(is_certain());
+
+    report_silence(0, NEWLY_SILENT);
+    run_s(5, &IDLE, &GOOD);
+    CU_ASSERT_TRUE(is_certain());
+    tear_down();
+}
+
+static void second_caller_ends_the_doubt(void)
+{
+    set_up();
+    for (int i = 0; i < 2; i++) {
+        report_silence(0, NEWLY_SILENT);
+        run_s(20, &IDLE, &GOOD);
+    }
+    CU_ASSERT_FALSE(is_certain());
+
+    report_silence(1, NEWLY_SILENT);
+    run_s(5, &IDLE, &GOOD);
+    CU_ASSERT_TRUE(is_certain());
+    tear_down();
+}
+
 static void good_call_ends_the_silences_at_another_tracker(void)
 {
     set_up();
@@ -261,6 +298,7 @@ SUITE_MAIN("server/control/failing_silos", SUITE_CASE(both_trackers_know_the_cal
            SUITE_CASE(shared_outage_names_no_silo_that_fails_a_little_longer),
            SUITE_CASE(silo_is_not_named_while_callers_avoid_it_after_a_shared_outage),
            SUITE_CASE(silences_at_another_tracker_count_until_they_expire),
+           SUITE_CASE(few_reports_of_one_caller_leave_a_doubt), SUITE_CASE(second_caller_ends_the_doubt),
            SUITE_CASE(good_call_ends_the_silences_at_another_tracker),
            SUITE_CASE(silo_whose_heartbeats_go_elsewhere_is_not_named),
            SUITE_CASE(callers_count_only_while_they_report),

@@ -1,0 +1,238 @@
+#include "server/control/guard/losses.h"
+
+#include <stdlib.h>
+
+#include "base/minmax.h"
+
+/* ---- sums ---- */
+
+/* A silo is named if it loses calls at so many times the rate of the others. With less, it may only have more calls.
+ * Test: silo_is_named_if_it_has_most_losses_at_three_times_the_rate. */
+enum { NAMED_RATE_FACTOR = 3 };
+
+struct loss_sum {
+    struct loss_counts counts;
+    const struct mirror_silo *worst; /* the silo with the most lost calls; NULL: none has lost any */
+    struct loss_counts of_worst;
+};
+
+static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
+{
+    sum->counts.ok += more->counts.ok;
+    sum->counts.failed += more->counts.failed;
+    sum->counts.unanswered += more->counts.unanswered;
+    sum->counts.silences += more->counts.silences;
+
+    if (loss_counts_lost(&more->of_worst) > loss_counts_lost(&sum->of_worst)) {
+        sum->worst = more->worst;
+        sum->of_worst = more->of_worst;
+    }
+}
+
+struct silo_search {
+    const struct failing_silos *failing;
+    uint64_t build_key; /* 0: silos of any build count */
+    struct loss_sum sum;
+};
+
+static void add_silo(void *data, const struct mirror_silo *silo)
+{
+    struct silo_search *search = data;
+    const bool is_of_build = search->build_key == 0 || mirror_silo_build_key(silo) == search->build_key;
+    if (!is_of_build || !silo_should_answer(silo) || failing_silos_find(search->failing, silo) != NULL) {
+        return;
+    }
+
+    const struct silo_summary summary = silo_calls_summary(search->failing->calls, silo);
+    const struct loss_counts counts = {summary.ok, summary.failed, summary.unanswered, summary.silences};
+    join_sums(&search->sum, &(struct loss_sum){.counts = counts, .worst = silo, .of_worst = counts});
+}
+
+static const struct mirror_silo *find_named_silo(const struct loss_sum *sum)
+{
+    const uint64_t lost = loss_counts_lost(&sum->of_worst), calls = loss_counts_all(&sum->of_worst);
+    const uint64_t others_lost = loss_counts_lost(&sum->counts) - lost;
+    const uint64_t others_calls = loss_counts_all(&sum->counts) - calls;
+    if (lost <= others_lost || others_calls == 0) {
+        return NULL;
+    }
+
+    const double rate = (double)lost / (double)calls, others_rate = (double)others_lost / (double)others_calls;
+    return rate >= NAMED_RATE_FACTOR * others_rate ? sum->worst : NULL;
+}
+
+static const struct mirror *mirror_of(const struct failing_silos *failing)
+{
+    return replica_mirror(failing->calls->exchange.replica);
+}
+
+struct build_losses losses_of_build(const struct failing_silos *failing, const struct mirror_service *service,
+                                    uint64_t build_key)
+{
+    struct silo_search search = {.failing = failing, .build_key = build_key};
+    mirror_visit_service_silos(mirror_of(failing), service, add_silo, &search);
+    return (struct build_losses){search.sum.counts, find_named_silo(&search.sum)};
+}
+
+/* ---- sums for actor types without a service ---- */
+
+struct set_losses {
+    const struct version_set *set;
+    struct loss_sum sum;
+};
+
+struct set_search {
+    const struct failing_silos *failing;
+    struct shared_losses *shared;
+    struct loss_sum sum;
+};
+
+static bool has_set(const void *losses, const void *set)
+{
+    return ((const struct set_losses *)losses)->set == set;
+}
+
+/* Without memory, the next type sums the set up again. */
+static void share_sum(struct shared_losses *shared, const struct version_set *set, const struct loss_sum *sum)
+{
+    struct set_losses *losses = malloc(sizeof *losses);
+    if (losses == NULL || table_reserve(&shared->of_sets, 1) != QVT_OK) {
+        free(losses);
+        return;
+    }
+
+    *losses = (struct set_losses){set, *sum};
+    table_add(&shared->of_sets, table_hash_number((uintptr_t)set), losses);
+}
+
+static void add_set(void *data, const struct version_set *set)
+{
+    struct set_search *search = data;
+    const struct set_losses *known =
+        table_find(&search->shared->of_sets, table_hash_number((uintptr_t)set), has_set, set);
+    if (known != NULL) {
+        join_sums(&search->sum, &known->sum);
+        return;
+    }
+
+    struct silo_search of_set = {.failing = search->failing};
+    version_set_visit_silos(set, add_silo, &of_set);
+    share_sum(search->shared, set, &of_set.sum);
+    join_sums(&search->sum, &of_set.sum);
+}
+
+/* A silo's counts are those of all its types. Nobody says which type an unanswered call was for, so each type gets a
+ * part of those calls that matches its part of the reported ones. */
+static struct loss_counts find_part_of_type(const struct loss_counts *of_silos, const struct comparison_calls *of_type)
+{
+    struct loss_counts part = {.ok = min_u64(of_silos->ok, of_type->ok),
+                               .failed = min_u64(of_silos->failed, of_type->failed)};
+
+    const double share = (double)(part.ok + part.failed) / (double)max_u64(of_silos->ok + of_silos->failed, 1);
+    part.unanswered = (uint64_t)(share * (double)of_silos->unanswered);
+    part.silences = (uint64_t)(share * (double)of_silos->silences);
+    return part;
+}
+
+struct build_losses losses_of_version(const struct failing_silos *failing, struct shared_losses *shared,
+                                      qvt_slice actor_type, const struct semver *version,
+                                      const struct comparison_calls *type_calls)
+{
+    struct set_search search = {.failing = failing, .shared = shared};
+    mirror_visit_version_sets(mirror_of(failing), actor_type, version, add_set, &search);
+    return (struct build_losses){find_part_of_type(&search.sum.counts, type_calls), find_named_silo(&search.sum)};
+}
+
+void shared_losses_deinit(struct shared_losses *shared)
+{
+    table_release_all(&shared->of_sets, free);
+}
+
+/* ---- warnings ---- */
+
+/* How many calls a build must lose in a minute, and what share of its calls. */
+struct loss_threshold {
+    uint64_t calls;
+    double share;
+};
+
+/* Many services always fail a few calls. Test: warning_needs_20_lost_calls_and_a_tenth. */
+static const struct loss_threshold TO_BEGIN = {20, 0.10};
+
+/* With one threshold, the warning would come and go at a steady loss. Test: warning_ends_at_half_the_losses. */
+static const struct loss_threshold TO_GO_ON = {10, 0.05};
+
+/* A warning that nobody has asked about for so long is forgotten. */
+#define WARNING_KEPT_US INT64_C(300000000)
+
+struct warned_build {
+    uint64_t key;
+    int64_t warned_us;
+};
+
+static bool has_key(const void *build, const void *key)
+{
+    return ((const struct warned_build *)build)->key == *(const uint64_t *)key;
+}
+
+static void forget_old_warnings(struct loss_warnings *warnings, int64_t now_us)
+{
+    if (now_us - warnings->swept_us < WARNING_KEPT_US) {
+        return;
+    }
+    warnings->swept_us = now_us;
+
+    struct warned_build *build;
+    for (size_t cursor = 0; (build = table_next(&warnings->warned, &cursor)) != NULL;) {
+        if (now_us - build->warned_us >= WARNING_KEPT_US) {
+            table_remove_at(&warnings->warned, &cursor);
+            free(build);
+        }
+    }
+}
+
+/* Without memory, the warning ends at the threshold at which it began. */
+static void remember_warning(struct loss_warnings *warnings, uint64_t key, int64_t now_us)
+{
+    struct warned_build *build = malloc(sizeof *build);
+    if (build == NULL || table_reserve(&warnings->warned, 1) != QVT_OK) {
+        free(build);
+        return;
+    }
+
+    *build = (struct warned_build){key, now_us};
+    table_add(&warnings->warned, table_hash_number(key), build);
+}
+
+/* If the silos report no calls, nobody knows what share the reports of callers are. */
+static bool reaches(const struct loss_counts *counts, struct loss_threshold threshold, double tolerated)
+{
+    const uint64_t lost = loss_counts_lost(counts);
+    if (lost < threshold.calls || counts->ok + counts->failed == 0) {
+        return false;
+    }
+    return (double)lost / (double)loss_counts_all(counts) >= threshold.share + tolerated;
+}
+
+bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct loss_counts *counts,
+                         double tolerated, int64_t now_us)
+{
+    forget_old_warnings(warnings, now_us);
+    struct warned_build *warned = table_find(&warnings->warned, table_hash_number(key), has_key, &key);
+    const bool warns = reaches(counts, warned == NULL ? TO_BEGIN : TO_GO_ON, tolerated);
+
+    if (warns && warned == NULL) {
+        remember_warning(warnings, key, now_us);
+    } else if (warns) {
+        warned->warned_us = now_us;
+    } else if (warned != NULL) {
+        table_remove(&warnings->warned, table_hash_number(key), warned);
+        free(warned);
+    }
+    return warns;
+}
+
+void loss_warnings_deinit(struct loss_warnings *warnings)
+{
+    table_release_all(&warnings->warned, free);
+}

@@ -1,0 +1,62 @@
+/* Sums up the calls that a build has lost in the last minute, and decides whether the status warns of them. A call is
+ * lost if it has failed or got no answer. Only the status reads this: it changes no rollout and no pick.
+ *
+ * The sums leave out the silos that failing_silos.h names, because those have a problem of their own. They also leave
+ * out silos that drain or miss their heartbeats, because callers no longer go there. */
+#ifndef QVT_SERVER_CONTROL_GUARD_LOSSES_H
+#define QVT_SERVER_CONTROL_GUARD_LOSSES_H
+
+#include "server/control/guard/failing_silos.h"
+
+/* RecentCalls in silo.proto explains the members. */
+struct loss_counts {
+    uint64_t ok, failed, unanswered, silences;
+};
+
+static inline uint64_t loss_counts_lost(const struct loss_counts *counts)
+{
+    return counts->failed + counts->unanswered + counts->silences;
+}
+
+static inline uint64_t loss_counts_all(const struct loss_counts *counts)
+{
+    return counts->ok + loss_counts_lost(counts);
+}
+
+struct build_losses {
+    struct loss_counts counts;
+    /* The silo that has most of the losses, at three times the rate of the others. NULL: there is none. Borrowed until
+     * the mirror changes. */
+    const struct mirror_silo *silo;
+};
+
+struct build_losses losses_of_build(const struct failing_silos *failing, const struct mirror_service *service,
+                                    uint64_t build_key);
+
+/* Actor types that share their silos also share these sums. Start from all zero. The mirror must not change until
+ * shared_losses_deinit. */
+struct shared_losses {
+    struct table of_sets;
+};
+
+void shared_losses_deinit(struct shared_losses *shared);
+
+/* The losses of a version whose silos have no service. type_calls: the calls of this actor type in the last minute. */
+struct build_losses losses_of_version(const struct failing_silos *failing, struct shared_losses *shared,
+                                      qvt_slice actor_type, const struct semver *version,
+                                      const struct comparison_calls *type_calls);
+
+/* The builds of which the status has warned lately. Start from all zero. */
+struct loss_warnings {
+    struct table warned;
+    int64_t swept_us;
+};
+
+void loss_warnings_deinit(struct loss_warnings *warnings);
+
+/* Whether the status warns of the build with this key. A warning ends at fewer losses than it begins, so this remembers
+ * the answer. tolerated: the share of the calls that the policy lets fail. now_us: store_monotonic_us. */
+bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct loss_counts *counts,
+                         double tolerated, int64_t now_us);
+
+#endif
