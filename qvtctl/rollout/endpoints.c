@@ -73,6 +73,15 @@ static void print_rows(const rollout_message *rollout, endpoint_message *const *
     table_print(&table, output());
 }
 
+/* A finding may count the actors that failed at least once, so its numbers can be higher than those of the table. */
+static void explain_counts(const rollout_message *rollout)
+{
+    const struct finding_words words = finding_words(rollout);
+    fprintf(output(),
+            "Each row counts one answer of each %s, usually the first. More %s may have had a bad one later.\n",
+            words.actor, words.actors);
+}
+
 void rollout_print_endpoints(const rollout_answer *answer)
 {
     const bool is_live = answer->progress != NULL && answer->progress->n_endpoints > 0;
@@ -88,6 +97,7 @@ void rollout_print_endpoints(const rollout_answer *answer)
     if (shown < count) {
         fprintf(output(), "and %zu more (-o wide shows each endpoint)\n", count - shown);
     }
+    explain_counts(answer->rollout);
 }
 
 void rollout_print_endpoint(const rollout_message *rollout, const char *endpoint)

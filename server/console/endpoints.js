@@ -24,7 +24,8 @@ export const endpointsTable = (rollout, atFirst) => endpointsOf(rollout).length 
   h('div.endpoints', {}, table('Endpoints', ['Endpoint', 'Old build', 'New build'], endpointsOf(rollout).map(one => [
     [h('code', {}, one.endpoint), ' ', one.tolerated ? badge('tolerated') : one.unseen && badge('few votes')],
     votesCell(rollout, one, one.current), votesCell(rollout, one, one.target)]), '', atFirst)),
-  note(worded(rollout, 'The worst come first. Each actor has one vote for each endpoint. The times are medians.'))];
+  note(worded(rollout, 'The worst come first. Each row counts one answer of each actor, usually the first. '
+    + 'More actors may have had a bad one later. The times are medians.'))];
 
 /** Names the busy types and endpoints that the guard could not judge. @param {Rollout} rollout */
 export function unseenOf(rollout) {

@@ -88,7 +88,7 @@ public sealed class ServiceTests : SiloTest
         });
 
         Assert.Matches(
-            $@"^counting\.{method} failed for (\d+) of \1 actors, against 0 of",
+            $@"^counting\.{method} failed for (\d+) of \1 actors( at least once)?, against 0 of",
             (await RolloutOf("shop")).Rollout.Decision.Votes.Text
         );
     }

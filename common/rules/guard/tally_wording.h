@@ -6,7 +6,7 @@
 #include "rules/guard/tally_count.h"
 
 /* "POST /pay answered 500 for 5 of 5 users, against 0 of 60". `worst_endpoint` is the group itself, unless that is all
- * endpoints together. */
+ * endpoints together. With VIEW_EVER, the text says "for 5 of 5 users at least once". */
 void tally_describe_finding(struct tally_finding *out, const struct vote_group *group,
                             const struct vote_group *worst_endpoint, enum tally_view view, unsigned fact);
 

@@ -29,6 +29,7 @@ scenes({
     const finding = `${ODD} answered 404 for 16 of 16 users, against 0 of 60.`;
     await see(page, `${finding} This change may be meant.`);
     await see(card(page, 'Endpoints').getByRole('row').nth(1), '16 users, 16 refused');
+    await see(card(page, 'Endpoints'), 'Each row counts one answer of each user, usually the first.');
     await see(page.getByRole('row', { name: 'GET /old/*' }), 'tolerated');
     await inspect(page, 'rollout-endpoints');
     await inspectOnPhone(page, 'rollout-endpoints');

@@ -25,7 +25,8 @@ class Methods(harness.TestCase):
             return server.curl("GET", "/v1/actor-types/Cart/rollout").json.get("rollout", {})
 
         harness.until(lambda: rollout().get("state") == "ROLLOUT_STATE_ROLLED_BACK", what="the rollback")
-        self.assertRegex(rollout()["decision"]["votes"]["text"], r"^Cart\.Checkout failed for (\d+) of \1 actors, against 0 of")
+        self.assertRegex(rollout()["decision"]["votes"]["text"],
+                         r"^Cart\.Checkout failed for (\d+) of \1 actors( at least once)?, against 0 of")
 
     def test_calls_that_the_silo_counts(self):
         self.release("plain")

@@ -60,6 +60,7 @@ class Users(ApplyCase):
         self.assertRegex(self.status(), f"ENDPOINT +OLD +NEW +NOTE\n{re.escape(ODD)} +60 users +7 users, 7 failed")
         self.assertNotRegex(self.status() + self.run_ok("status"), "actors|calls|7 requests|may be meant")
         self.assertNotIn("question", self.labels())
+        self.assertIn("\nEach row counts one answer of each user, usually the first. More users may", self.status())
 
     def test_a_question_has_both_answers_until_it_is_accepted(self):
         self.report_until("FROZEN", votes(ODD, 60), votes(ODD, 7, "REFUSED", 404, target=True))
@@ -107,6 +108,9 @@ class Actors(ApplyCase):
             return "ROLLED_BACK" in self.run_ok("rollout", "status", "shop")
         harness.until(is_stopped)
         self.assertRegex(self.run_ok("rollout", "status", "shop"), r"(?s)000 calls, \d+00 failed.*\nfinding +Order.Pay ")
+        self.assertRegex(self.run_ok("rollout", "status", "shop"),
+                         r"(?s)\nfinding +Order.Pay failed for 4 of 4 actors at least once, against 0 of 60\n"
+                         r".*\nEach row counts one answer of each actor, usually the first")
         self.assertRegex(self.run_ok("status"), r'\(Order.Pay .*; 30% of its calls of "Order" failed')
 
     def test_the_result_names_a_type_without_calls(self):

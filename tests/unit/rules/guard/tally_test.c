@@ -82,7 +82,7 @@ static void five_users_make_a_finding_however_often_four_ask(void)
         answer("POST /pay", SIDE_TARGET, 4, 500, 20);
         EXPECT_TEXT(finding(), "");
     }
-    EXPECT_TEXT(tally.most_failed.text, "POST /pay answered 500 for 4 of 4 users, against 0 of 60");
+    EXPECT_TEXT(tally.most_failed.text, "POST /pay answered 500 for 4 of 4 users at least once, against 0 of 60");
 
     answer("POST /pay", SIDE_TARGET, 5, 500, 20);
     EXPECT_TEXT(finding(), "POST /pay answered 500 for 5 of 5 users, against 0 of 60");
@@ -92,6 +92,24 @@ static void five_users_make_a_finding_however_often_four_ask(void)
     EXPECT_TEXT(tally.rows[0].endpoint.text, "POST /pay");
     EXPECT_EQUAL(tally.unseen, 1);
     CU_ASSERT(tally.rows[0].is_unseen);
+}
+
+static void a_text_that_counts_later_answers_says_at_least_once(void)
+{
+    begin();
+    answer("POST /pay", SIDE_TARGET, 2, 500, 20);
+    answer("POST /pay", SIDE_TARGET, 44, 200, 20);
+    answer("POST /pay", SIDE_TARGET, 20, 500, 20);
+    answer("GET /", SIDE_TARGET, 44, 200, 20);
+    answer("GET /", SIDE_TARGET, 10, 200, 100);
+
+    EXPECT_TEXT(finding(), "");
+    EXPECT_TEXT(tally.most_failed.text, "POST /pay answered 500 for 20 of 44 users at least once, against 0 of 60");
+    EXPECT_TEXT(tally.most_slowed.text, "GET / took 40 ms or more for 10 of 44 users at least once, against 0 of 60");
+
+    EXPECT_TEXT(tally.rows[0].endpoint.text, "POST /pay");
+    EXPECT_EQUAL(tally.rows[0].sides[SIDE_TARGET].of_kind[VOTE_KIND_FAILED], 2);
+    EXPECT_EQUAL(tally.rows[1].sides[SIDE_TARGET].of_kind[VOTE_KIND_SLOW], 0);
 }
 
 static void a_fault_of_less_than_a_quarter_of_the_users_is_no_finding(void)
@@ -624,6 +642,7 @@ static void a_few_slow_first_answers_of_each_method_add_up(void)
 }
 
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
+           SUITE_CASE(a_text_that_counts_later_answers_says_at_least_once),
            SUITE_CASE(a_fault_of_less_than_a_quarter_of_the_users_is_no_finding),
            SUITE_CASE(the_running_step_alone_needs_half_of_the_evidence),
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),

@@ -130,7 +130,8 @@ static void the_last_step_ends_with_a_question_if_an_endpoint_has_failed_all_its
         EXPECT_EQUAL(play_site(rows[i].site), rows[i].ending);
         EXPECT_EQUAL(now_s, STEP_S);
     }
-    EXPECT_TEXT(suspicion.finding.text, "PUT /save answered 500 for 3 of 3 users, and worked on the current build");
+    EXPECT_TEXT(suspicion.finding.text,
+                "PUT /save answered 500 for 3 of 3 users at least once, and worked on the current build");
 }
 
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
