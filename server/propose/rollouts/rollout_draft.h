@@ -6,6 +6,9 @@
 #include "base/arena.h"
 #include "server/propose/rollouts/lineup_edit.h"
 
+/* The room for a `reason` that the tracker composes, in bytes. */
+enum { ROLLOUT_REASON_MAX = 1024 };
+
 typedef Quark__Version__V1__StartRolloutRequest start_request;
 
 struct rollout_draft {

@@ -62,6 +62,33 @@ class Users(ApplyCase):
         self.assertNotIn("question", self.labels())
         self.assertIn("\nEach row counts one answer of each user, usually the first. More users may", self.status())
 
+    def assert_rejection_shows(self, *flags):
+        qvtctl("rollout", "reject", "shop", "new", "--why", "wrong prices", *flags, server=self.server, check=True)
+        self.assertIn("was rolled back (rejected by an operator: wrong prices)", self.run_ok("status"))
+        self.assertRegex(self.run_ok("audit"), "(?s)ROLLED_BACK .* answered 500 .*BUILD_REJECTED .* wrong prices")
+
+        _, _, notice = qvtctl("rollout", "reject", "shop", "new", "--why", "again", *flags, server=self.server)
+        self.assertIn("nothing was left to do", notice)
+
+    def is_absolute(self):
+        return json.loads(self.status("-o", "json"))["rollout"].get("absolute", False)
+
+    def test_a_rejection_replaces_the_cause_of_the_guard(self):
+        self.report_until("ROLLED_BACK", votes(ODD, 60), votes(ODD, 7, "FAILED", 500, target=True))
+        self.assert_rejection_shows()
+        self.assertTrue(self.is_absolute())
+
+    def test_a_gradual_rejection_replaces_the_cause_of_the_guard(self):
+        self.report_until("ROLLED_BACK", votes(ODD, 60), votes(ODD, 7, "FAILED", 500, target=True))
+        self.assert_rejection_shows("--gradually")
+        self.assertFalse(self.is_absolute())
+
+    def test_a_rejection_without_old_silos_replaces_the_cause_of_the_guard(self):
+        self.report_until("ROLLED_BACK", votes(ODD, 60), votes(ODD, 7, "FAILED", 500, target=True))
+        self.run_ok("silo", "unregister", "old")
+        self.assert_rejection_shows()
+        self.assertFalse(self.is_absolute())
+
     def test_a_question_has_both_answers_until_it_is_accepted(self):
         self.report_until("FROZEN", votes(ODD, 60), votes(ODD, 7, "REFUSED", 404, target=True))
         sentence = f"{ODD} answered 404 for 7 of 7 users, against 0 of 60"
