@@ -1,13 +1,14 @@
 // Sorts silos into services and builds. The tracker's records decide for silos that belong to a service, and the console guesses for the others.
 // In a guess, silos have one build if they have the same actor types, versions and build id. A service is all builds with mostly the same types.
 import { buildKeyOf, signatureOf } from './build_key.js';
-import { buildName, derived, edition, isAlive, isRejected, serviceOf, serviceRecords, silos, standingIn, versions } from './cluster.js';
+import { buildName, buildVersion, derived, edition, isAlive, isRejected, serviceOf, serviceRecords, silos, standingIn, versions } from './cluster.js';
 import { byName, count, getOrAdd, groupBy } from './format.js';
 import { colourOf, standingColour } from './parts.js';
 
 /**
  * @typedef {object} Build
  * @property {string} name
+ * @property {string} [shownVersion] stands beside the name; the name of a guessed build has the version already
  * @property {Silo[]} silos the living ones
  * @property {string} colour
  * @property {string} query the search that finds its silos among those of its service
@@ -46,8 +47,8 @@ function recordedService(record, members) {
     .map(([key, [silo]]) => ({ key, slots: 0, buildId: silo.buildId, version: versionOf(silo, typesOf(silo)[0]) ?? '0' }));
   const builds = [...record.builds, ...unlisted].map(build => {
     const standing = standingIn(record, build.key);
-    return { name: buildName(build), silos: living.get(build.key ?? '') ?? [], standing, colour: standingColour(standing),
-      query: build.buildId ?? build.version ?? '', basisPoints: shareOfSlots(build.slots) };
+    return { name: buildName(build), shownVersion: buildVersion(build), silos: living.get(build.key ?? '') ?? [],
+      standing, colour: standingColour(standing), query: build.buildId ?? build.version ?? '', basisPoints: shareOfSlots(build.slots) };
   });
   return { key: record.name ?? '', name: record.name ?? '', record, builds, types: allTypes(members), silos: inOrder(builds, members) };
 }

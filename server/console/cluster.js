@@ -80,6 +80,9 @@ export const livingSilos = derived(() => silos().filter(isAlive));
 /** @param {Message<'Build'>} [build] */
 export const buildName = build => build?.unnamed ? '(without a service)' : build?.buildId ?? build?.version ?? '';
 
+/** The version to show beside the name of a build, if it adds something. Silos without a version have "0". @param {Message<'Build'>} [build] */
+export const buildVersion = build => build?.unnamed || build?.version === '0' || build?.version === buildName(build) ? undefined : build?.version;
+
 /** Puts the names of a service's builds in place of the versions. A build without types gets the service as its type. @param {Rollout} rollout */
 function byBuilds(rollout) {
   if (!rollout.service) return rollout;

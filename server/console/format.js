@@ -14,6 +14,9 @@ const WEB_WORDS = { 'actor type': 'type', 'Actor type': 'Type', actor: 'user', A
 /** Behind a proxy, texts say users and requests. @param {Rollout | undefined} rollout @param {string} text without names, which must not change */
 export const worded = (rollout, text) => rollout?.proxied ? text.replace(/\b([Aa]ctor( type)?|[Cc]all)(?=s?\b)/g, word => WEB_WORDS[word]) : text;
 
+/** Such as `a1b2c3d (2.4.0)`. @param {string | undefined} name that of a build @param {string} [version] */
+export const withVersion = (name, version) => version ? `${name} (${version})` : name;
+
 /** Makes a sentence of the tracker's words. @param {string} text */
 export const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 

@@ -92,6 +92,9 @@ export const standingColour = standing => ({ target: 'newer0', untried: 'newer2'
 /** The name of a build or a version. @param {string} colour @param {string} name */
 export const chip = (colour, name = '') => h(`span.version.${colour}`, { title: name.length > CHIP_LETTERS && name }, name);
 
+/** Stands beside the chip of a build, because a chip cuts a long name off. @param {string} [version] */
+export const versionNote = version => version && h('span.muted', {}, ` (${version})`);
+
 /** @param {string} type @param {string} version */
 export const versionChip = (type, version = '') => chip(colourOf(type, version), version);
 

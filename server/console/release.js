@@ -1,11 +1,11 @@
 // A rollout in brief: what it releases, its state and its steps. Many views show this.
 import {
-  basisPointsOf, blamedType, isOpen, lacksApproval, moreTypes, openSuspicions, progressOf, realShareOf, serviceNamed, standingIn, stepStateOf,
-  targetOf, waitsForApproval,
+  basisPointsOf, blamedType, buildVersion, isOpen, lacksApproval, moreTypes, openSuspicions, progressOf, realShareOf, serviceNamed, standingIn,
+  stepStateOf, targetOf, waitsForApproval,
 } from './cluster.js';
 import { h } from './dom.js';
 import { duration, percent, stepLength, worded, words } from './format.js';
-import { badge, chip, colourOf, row, standingColour, toneOf } from './parts.js';
+import { badge, chip, colourOf, row, standingColour, toneOf, versionNote } from './parts.js';
 import { to } from './route.js';
 
 /** The type that failed stands for all, or else the first one. @param {Rollout} rollout */
@@ -18,9 +18,10 @@ export function coloursOf(rollout, { actorType, fromVersion = '' }) {
   return [rollout.fromBuild, rollout.targetBuild].map(build => service ? standingColour(standingIn(service, build?.key)) : 'plain');
 }
 
-/** Such as `a1b2c3d to e4f5a6b`. @param {Rollout} rollout @param {Message<'RolloutType'>} type @param {string[]} colours */
+/** Such as `a1b2c3d (2.4.0) to e4f5a6b (2.5.0)`. @param {Rollout} rollout @param {Message<'RolloutType'>} type @param {string[]} colours */
 export const fromTo = (rollout, type, colours = coloursOf(rollout, type)) => h('span', {},
-  type.fromVersion ? [chip(colours[0], type.fromVersion), ' to '] : 'new at ', chip(colours[1], targetOf(rollout, type.actorType)));
+  type.fromVersion ? [chip(colours[0], type.fromVersion), versionNote(buildVersion(rollout.fromBuild)), ' to '] : 'new at ',
+  chip(colours[1], targetOf(rollout, type.actorType)), versionNote(buildVersion(rollout.targetBuild)));
 
 /** A release in one line. @param {Rollout} rollout */
 export const release = rollout => h('span.release', {},

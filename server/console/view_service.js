@@ -5,7 +5,7 @@ import { isOpen, lastRolloutOfService, rollouts } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { age, count, time, worded } from './format.js';
-import { badge, card, chip, command, heading, note, row, table } from './parts.js';
+import { badge, card, chip, command, heading, note, row, table, versionNote } from './parts.js';
 import { isAboutActors, problems, problemsCard } from './problems.js';
 import { callsOf, hasCalls, showCalls, worstFirst } from './recent_calls.js';
 import { tryBuild } from './rollout_actions.js';
@@ -35,7 +35,8 @@ function buildsCard(service, hasOpenRollout) {
   const isCalled = hasCalls(callsOf(service.silos));
   const runningFirst = builds.toSorted((a, b) => Number(b.silos.length > 0) - Number(a.silos.length > 0));
   const rows = (builds.length > FEW ? runningFirst : builds).map(build => [
-    row(chip(build.colour, build.name), build.standing && badge(build.standing)), ...record ? [shareMeter(build.basisPoints)] : [],
+    row(chip(build.colour, build.name), versionNote(build.shownVersion), build.standing && badge(build.standing)),
+    ...record ? [shareMeter(build.basisPoints)] : [],
     h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
     ...isCalled ? [build.silos.length > 0 && showCalls(callsOf(build.silos))] : [],
     row(loadText(build.silos), build.silos.length > 0 && h('span.muted', { title: time(runsSince(build)) }, `up ${age(runsSince(build))}`),

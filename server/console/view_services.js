@@ -2,7 +2,7 @@
 import { services } from './builds.js';
 import { lastRolloutOfService, statesOf } from './cluster.js';
 import { h } from './dom.js';
-import { age, count, groupBy, number, percent, worded } from './format.js';
+import { age, count, groupBy, number, percent, withVersion, worded } from './format.js';
 import { askLoads } from './loads.js';
 import { bar, command, heading, legend, note, row, search, serviceLink, toneOf, typeLink } from './parts.js';
 import { searchTest, to } from './route.js';
@@ -34,9 +34,9 @@ export const runningBuilds = service => service.builds.filter(build => build.sil
 
 /** The tracker knows no shares for a guessed service, so its silos count instead. @param {string} service @param {Build} build */
 function buildPart(service, build) {
-  const { name, silos, colour, standing, basisPoints, query } = build;
+  const { name, shownVersion, silos, colour, standing, basisPoints, query } = build;
   return { colour, size: basisPoints ?? silos.length, href: to('silos', { service, q: query }),
-    text: [`${name} on ${count(silos.length, 'silo')}${standing === 'rejected' ? ', rejected' : ''}`,
+    text: [`${withVersion(name, shownVersion)} on ${count(silos.length, 'silo')}${standing === 'rejected' ? ', rejected' : ''}`,
       basisPoints !== undefined && worded(lastRolloutOfService(service), `${percent(basisPoints)} of the actors`),
       `up ${age(runsSince(build))}`].filter(Boolean).join(' · ') };
 }
@@ -73,7 +73,8 @@ export function runningServices() {
 
 export function servicesView() {
   const matches = searchTest();
-  const found = services().filter(({ name, types, builds }) => builds.length > 0 && matches([name, ...types, ...builds.map(build => build.name)].join(' ')));
+  const found = services().filter(({ name, types, builds }) => builds.length > 0
+    && matches([name, ...types, ...builds.map(build => withVersion(build.name, build.shownVersion))].join(' ')));
   return [
     heading('Services', search('Service, build or type')),
     found.length > 0 ? servicesCard(found, note(`And ${count(found.length - SERVICES_SHOWN, 'more service')}. Search to find one.`))

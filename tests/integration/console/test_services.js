@@ -73,16 +73,16 @@ scenes({
     const page = await open(tracker);
     const first = page.locator('.problem').first();
     await see(first, /^80% of the actors of "orders".*e4f5a6b.*start 4 more/);
-    await see(page, `${NEW} on 9 silos, rejected · 80% of the actors`);
+    await see(page, `${NEW} (2.4.0) on 9 silos, rejected · 80% of the actors`);
     assert.deepEqual(await card(page, 'Silos by zone').locator('.key').allTextContents(), ['1 active', '9 rejected']);
     const [proven, rejected] = await page.locator('.services .bar span').evaluateAll(parts => parts.map(part => part.offsetWidth));
     assert.equal(Math.round(rejected / proven), 4);
     await inspect(page, 'rejected-overview');
 
     await follow(first, /^orders$/);
-    await see(row(card(page, 'Builds'), `${NEW} rejected`), '80%');
-    await see(row(card(page, 'Builds'), `${OLD} current`), '20%');
-    await see(row(page, `orders, ${OLD} to ${NEW}`), '80% of the actors are still on');
+    await see(row(card(page, 'Builds'), `${NEW} (2.4.0) rejected`), '80%');
+    await see(row(card(page, 'Builds'), `${OLD} (2.4.0) current`), '20%');
+    await see(row(page, `orders, ${OLD} (2.4.0) to ${NEW} (2.4.0)`), '80% of the actors are still on');
     assert.equal(await page.locator('.silo-tile.rejected').count(), 9);
     await see(row(page, /^Mode strict/), 'built in');
     await tracker.call('POST', 'policies', { policies: [{ service: 'orders', mode: 'COMPATIBILITY_MODE_BACKWARD' }] });
@@ -113,6 +113,30 @@ scenes({
     await see(row(page, podName(OLD, 9)), 'left');
   },
 
+  async 'the version of a build stands beside its name, unless it has none or is named by it'({ start, open }) {
+    const tracker = await start();
+    const odd = '<img src=x>';
+    await setSteps(tracker, [{ basisPoints: 2500, time: '3600s' }, { basisPoints: 10000 }]);
+    await tracker.register('old', { Order: '2.4.0' }, { service: 'orders', buildId: OLD });
+    await tracker.register('new', { Order: '2.5.0-rc.1' }, { service: 'orders', buildId: odd });
+    await tracker.register('bill', { Bill: '1.0.0' }, { service: 'billing' });
+    await tracker.register('mail', { Mail: '3.0.0' }, { service: 'mail', buildId: '3.0.0' });
+    await tracker.register('web', { web: '0' }, { service: 'web', buildId: NEW });
+    const page = await open(tracker);
+    await see(card(page, 'Open rollouts'), `${OLD} (2.4.0) to ${odd} (2.5.0-rc.1)`);
+    const builds = await page.locator('.services a.key').allTextContents();
+    assert.deepEqual(builds.map(text => text.split(' on ')[0]), ['1.0.0', '3.0.0', `${OLD} (2.4.0)`, `${odd} (2.5.0-rc.1)`, NEW]);
+    await inspect(page, 'versions-overview');
+    await inspectOnPhone(page, 'versions-overview');
+
+    await follow(page.locator('.services'), 'orders');
+    await row(card(page, 'Builds'), `${OLD} (2.4.0) current`).waitFor();
+    await row(card(page, 'Builds'), `${odd} (2.5.0-rc.1)`).waitFor();
+    assert.equal(await page.locator('main img').count(), 0);
+    await inspect(page, 'versions-service');
+    await inspectOnPhone(page, 'versions-service');
+  },
+
   async 'a rollback promises nothing if the old build has no silo'({ start, open }) {
     const tracker = await start();
     await releaseUntil(tracker, 0);
@@ -120,7 +144,7 @@ scenes({
     await act(page, `Roll back orders ${NEW}`,
       dialog => see(dialog.locator('.notice.bad'), /^100% of the actors .* would belong to the rejected build e4f5a6b/));
     await see(page.locator('.outcome'), /100% of the actors of "orders" belong to the rejected build e4f5a6b/);
-    await see(row(card(page, 'Builds'), `${NEW} rejected`), '100%');
+    await see(row(card(page, 'Builds'), `${NEW} (2.4.0) rejected`), '100%');
     await follow(page, 'Overview');
     await see(page.locator('.problem').first(), /^100% of the actors of "orders"/);
   },
