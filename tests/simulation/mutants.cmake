@@ -104,8 +104,8 @@ qvt_mutant(no_limit_of_load common/rules/rollouts/shares.c
     "lineup->max_load * silos"
     "100.0 * silos" --services)
 qvt_mutant(replacement_rejects common/rules/rollouts/builds.c
-    "ROLLOUT_STATE_FROZEN ? STANDING_REJECTED"
-    "ROLLOUT_STATE_RUNNING ? STANDING_REJECTED" --services)
+    "target != NULL && lineup->rollout.state == ROLLOUT_STATE_FROZEN"
+    "target != NULL && lineup->rollout.state == ROLLOUT_STATE_RUNNING" --services)
 qvt_mutant(new_build_is_proven common/rules/rollouts/builds.c
     "lineup->is_settling ? STANDING_PROVEN"
     "lineup->is_settling || lineup->count > 2 ? STANDING_PROVEN" --services)
