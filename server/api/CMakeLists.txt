@@ -4,6 +4,7 @@ qvt_library(qvt_api
         api.c
         change_log.c
         cluster.c
+        deletions.c
         encode.c
         handlers.c
         loads.c

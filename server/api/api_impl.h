@@ -10,6 +10,7 @@
 #include "server/api/find/answer_cache.h"
 #include "server/api/find/routes.h"
 #include "server/api/change_log.h"
+#include "server/api/deletions.h"
 #include "server/api/encode.h"
 #include "server/api/api.h"
 #include "base/deadlines.h"
@@ -87,6 +88,7 @@ struct api {
     struct deadlines due; /* the next deadline of each cluster */
     uint64_t visits;      /* how many turns clusters had */
     struct api_metrics metrics;
+    struct deletions deletions;
 
     bool listing;    /* the store is being asked for its clusters */
     bool listed;     /* the store has listed its clusters */

@@ -95,12 +95,25 @@ static void on_view(void *data)
     notify_readers(data, NULL);
 }
 
+/* Call it after each change and each load. A silo that still runs registers again within its lease, so the longest lease
+ * limits how long the deletion matters. */
+static void remember_if_deleted(const struct cluster *cluster)
+{
+    struct api *api = cluster->api;
+    if (mirror_is_deleted(replica_mirror(cluster->replica))) {
+        const int64_t until_us =
+            store_monotonic_us(api->options.store) + (int64_t)api->options.limits.lease_max_ms * 1000;
+        deletions_remember(&api->deletions, cluster->name, until_us);
+    }
+}
+
 static void on_change(void *data, struct change *change)
 {
     struct cluster *cluster = data;
     change_log_add(&cluster->changes, cluster->api->options.log, cluster->name, change);
     count_expired_silos(cluster, change);
     conflicts_on_change(cluster, change);
+    remember_if_deleted(cluster);
 
     controller_on_change(cluster->controller, change);
     drain_log_on_change(cluster, change);
@@ -149,6 +162,7 @@ static void on_ready(void *data)
 {
     struct cluster *cluster = data;
     update_store_id(cluster);
+    remember_if_deleted(cluster);
 
     const struct store *store = cluster->api->options.store;
     if (!store_is_shared(store) && mirror_head(replica_mirror(cluster->replica))->revision > 0) {
@@ -245,6 +259,7 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
         .cluster = cluster->name,
         .entropy = api->options.entropy,
         .limits = api->options.limits,
+        .was_deleted = deletions_contain(&api->deletions, name, store_monotonic_us(api->options.store)),
         .observer = {.on_wake = on_wake,
                      .on_change = on_change,
                      .on_unload = on_unload,

@@ -110,6 +110,7 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
     replica->entropy = options->entropy;
     replica->limits = options->limits;
     replica->observer = options->observer;
+    replica->was_deleted = options->was_deleted;
     replica->reload_us = replica->recheck_us = replica->purge_us = INT64_MAX;
     replica->head_check_us = replica->flush_us = INT64_MAX;
 

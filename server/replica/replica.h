@@ -35,6 +35,7 @@ struct replica_options {
     const struct entropy *entropy; /* must outlive the replica */
     struct cluster_limits limits;
     struct replica_observer observer;
+    bool was_deleted; /* an operator has recently deleted the cluster, so an empty store shows no loss of data */
 };
 
 /* Opens the cluster's log and begins to load it. replica_ready fails until the load has ended. The store must outlive

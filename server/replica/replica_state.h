@@ -100,6 +100,7 @@ struct replica {
     /* recovery.c */
     struct history_beginning beginning;
     struct change *refill; /* while repairing: the change that fills the emptied store */
+    bool was_deleted;      /* as in struct replica_options */
     bool found_empty;      /* the history began in an empty store, and this replica knew no earlier one */
     struct replica_put_back put_back;
     int64_t steps_held_us; /* rollouts and drains take no step before this time */

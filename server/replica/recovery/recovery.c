@@ -267,7 +267,8 @@ static void update_found_empty(struct replica *replica, const struct store_snaps
     const struct change *first = find_first_change(snapshot);
     bool began_empty =
         snapshot->head.revision == 0 || (first != NULL && first->position.revision == 1 && !is_reset(first));
-    replica->found_empty = began_empty && (!replica->loaded || replica->found_empty);
+    bool knew_no_history = replica->loaded ? replica->found_empty : !replica->was_deleted;
+    replica->found_empty = began_empty && knew_no_history;
 }
 
 int64_t replica_began_empty_us(const struct replica *replica)

@@ -61,6 +61,14 @@ class LostDisk(Case):
         register(self.server, "one", held=self.held)
         self.assertFalse(reports_loss(self.server))
 
+    def test_a_restore_of_a_fresh_snapshot_ends_the_report(self):
+        register(self.server, "one", held=self.held)
+        self.assertTrue(reports_loss(self.server))
+
+        self.ctl_ok(self.server, "snapshot", "save", self.file)
+        self.restore(self.server)
+        self.assertFalse(reports_loss(self.server))
+
     def test_a_higher_floor_stays(self):
         self.ctl_ok(self.server, "floor", "set", "Cart", "5")
         for flags in ([], ["--force"]):
@@ -128,6 +136,27 @@ class FlushedRedis(Case):
         self.two.process.send_signal(signal.SIGCONT)
         harness.until(lambda: modes(self.one))
         self.assertFalse(reports_loss(self.one))
+
+
+class DeletedCluster(Case):
+    def test_a_silo_shows_no_loss_at_a_tracker_that_did_not_get_the_deletion(self):
+        redis = self.use(RedisServer())
+        one, two = (self.replica(redis.url) for _ in range(2))
+        self.back_up(one)
+        self.assertEqual("CORDONED", scheduling(two, "one"))
+
+        self.ctl_ok(one, "cluster", "delete", "default", "--force")
+        late = self.replica(redis.url)  # it learns of the deletion by a load, and not by a change
+        for server in (one, two, late):
+            harness.until(lambda: 'cluster="default"' not in server.curl("GET", "/metrics").body,
+                          timeout_s=40, what="the tracker to close the cluster")
+
+        register(two, "one", held=self.held)
+        register(late, "two", held=self.held)
+        register(one, "three", held=self.held)
+        for server in (one, two, late):
+            self.assertFalse(reports_loss(server))
+            self.assertNotIn("decisions may be lost", server.log())
 
 
 if __name__ == "__main__":
