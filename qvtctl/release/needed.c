@@ -68,19 +68,24 @@ static void advise_mode(char out[FAILURE_TEXT_MAX], const struct release *releas
     (void)utf8_format(out, FAILURE_TEXT_MAX, ", or let %s give them a later version, if that is compatible", update);
 }
 
-static void warn_of_need(const struct release *release, const char *build, const need_message *need)
+static void warn_of_need(struct release *release, const char *build, const need_message *need)
 {
     char mode[FAILURE_TEXT_MAX];
     advise_mode(mode, release, need);
 
+    char running[64] = "keeps running";
+    if (need->silos > 0) {
+        (void)utf8_append(running, sizeof running, " with %u %s", (unsigned)need->silos,
+                          need->silos == 1 ? "silo" : "silos");
+    }
+
     const char *now = release->platform->stop != NULL ? "--force stops it now" : "A drain of its silos frees it now";
-    report_notice("warning: build %s keeps running with %u %s, because %s. Move such callers to another version%s. "
+    report_notice("warning: build %s %s, because %s. Move such callers to another version%s. "
                   "Then run `%s` again. A standby is a caller until it stops. "
                   "A caller that is not a silo counts for 10 minutes after its last find. %s, and the calls of these "
                   "callers then "
                   "fail",
-                  build, (unsigned)need->silos, need->silos == 1 ? "silo" : "silos", need->why, mode, release->command,
-                  now);
+                  build, release_describe_unstopped(release, build, running), need->why, mode, release->command, now);
 }
 
 void needed_announce(struct release *release)
@@ -104,11 +109,11 @@ enum outcome needed_check_current(struct release *release, const char *build, co
     }
 
     failure_advise(release->failure, "release that version, and run `%s` again", release->command);
-    return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", build, need->why);
+    return failure_add(release->failure, OUTCOME_FAILED, "build %s %s, because %s", build,
+                       release_describe_unstopped(release, build, "keeps running"), need->why);
 }
 
-bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
-                       struct needed_wait *wait)
+bool needed_is_lasting(struct release *release, const char *build, const need_message *need, struct needed_wait *wait)
 {
     if (need->brief && wait->since_ms == 0) {
         wait->since_ms = session_now_ms();

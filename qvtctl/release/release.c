@@ -251,6 +251,19 @@ struct build_state release_find_silos(const struct release *release, const build
     return state;
 }
 
+const char *release_describe_unstopped(struct release *release, const char *name, const char *running)
+{
+    const bool lacks_list = release_find_build(release, release->build).is_target;
+    if (lacks_list && release_list_silos(release) != QVT_OK) {
+        return "was not stopped";
+    }
+
+    if (release_find_build(release, name).silo_count == 0) {
+        return "has no silo, and the release has skipped its stop";
+    }
+    return running;
+}
+
 bool release_rollout_waits_for(const struct release *release, enum proto_rollout_wait wait)
 {
     const rollout_answer *answer = release->observed.answer;
@@ -290,6 +303,10 @@ static const char *describe_wait(const struct release *release)
 
 enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome)
 {
+    if (release->waits_for_paused_rollout) {
+        release->observed.why_not_begun = "another rollout is paused";
+    }
+
     char reason[ROLLOUT_FAILURE_TEXT_MAX];
     rollout_waiter_describe_failure(&release->waiter, &release->observed, reason);
 

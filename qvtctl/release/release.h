@@ -87,13 +87,14 @@ struct release {
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
     struct session *session;           /* NULL: the release has not connected yet */
     struct rollout_waiter waiter;
-    struct teardown *old_builds; /* the other builds that ran before the release started its own */
-    struct lost_pins *lost_pins; /* NULL: the release has not inspected the service yet */
-    enum build_checks checks;    /* for the release's own build */
-    bool has_had_silo;           /* a poll has shown the release's own build */
-    bool is_stranded;            /* the tracker has refused to go back to that build, because it finds no version */
-    bool is_repeated;            /* an earlier release has made the build current, and has finished its work */
-    bool changes_size;           /* set by a platform that adds silos to the build, or removes some */
+    struct teardown *old_builds;   /* the other builds that ran before the release started its own */
+    struct lost_pins *lost_pins;   /* NULL: the release has not inspected the service yet */
+    enum build_checks checks;      /* for the release's own build */
+    bool has_had_silo;             /* a poll has shown the release's own build */
+    bool is_stranded;              /* the tracker has refused to go back to that build, because it finds no version */
+    bool is_repeated;              /* an earlier release has made the build current, and has finished its work */
+    bool changes_size;             /* set by a platform that adds silos to the build, or removes some */
+    bool waits_for_paused_rollout; /* the build is old, and its rollout would replace a paused one */
     bool has_printed_need;
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];
@@ -176,6 +177,10 @@ struct build_state release_find_build(const struct release *release, const char 
 
 /* Returns a state that has only this record and its silos. */
 struct build_state release_find_silos(const struct release *release, const build_message *build);
+
+/* Says what has become of a build that the release has not stopped, in words that follow "build NAME". Returns `running`,
+ * such as "keeps running", only if the build has a silo. */
+const char *release_describe_unstopped(struct release *release, const char *name, const char *running);
 
 /* Whether the build's rollout waits for this. */
 bool release_rollout_waits_for(const struct release *release, enum proto_rollout_wait wait);

@@ -2,6 +2,7 @@
 
 #include "qvtctl/cli/ask.h"
 #include "qvtctl/cli/output/report.h"
+#include "qvtctl/cli/own_advice.h"
 #include "qvtctl/release/drains.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "rules/rollouts/builds.h"
@@ -45,14 +46,57 @@ static enum outcome take_steps(struct release *release)
     return release_write(release, &rpc_start_rollout, request);
 }
 
+/* Asks whether the service's open rollout is paused. The session has the error. */
+static qvt_status ask_if_paused(const struct release *release, bool *is_paused)
+{
+    *is_paused = false;
+    if (release->observed.service->rollout == 0) {
+        return QVT_OK;
+    }
+
+    Quark__Version__V1__GetRolloutRequest *request = ask_new_request(release->session, &rpc_get_rollout);
+    request->actor_type = release->service;
+    request->linearizable = true;
+    const rollout_answer *answer = rollout_ask(release->session, request);
+    if (answer == NULL) {
+        return release->session->error.status;
+    }
+
+    *is_paused = (int)answer->rollout->state == ROLLOUT_STATE_PAUSED;
+    return QVT_OK;
+}
+
+/* The tracker lets no new build replace a paused rollout. But it obeys a request to replace one, so the release of an old
+ * build must wait by itself. If *must_wait is set, the release asks again after its next poll. */
+static enum outcome check_for_pause(struct release *release, bool *must_wait)
+{
+    bool is_paused;
+    if (ask_if_paused(release, &is_paused) != QVT_OK) {
+        *must_wait = true;
+        return release_may_retry(release) ? OUTCOME_OK : release_fail_by_call(release);
+    }
+
+    if (is_paused && !release->waits_for_paused_rollout) {
+        release_print(release, "build %s waits, because another rollout is paused; %s shows it", release->build,
+                      OWN_ADVICE("rollout status", .arguments = {qvt_slice_text(release->service)}));
+    }
+    release->waits_for_paused_rollout = is_paused;
+    *must_wait = is_paused;
+    return OUTCOME_OK;
+}
+
 static enum outcome go_back(struct release *release, const build_message *build, bool *has_gone_back)
 {
-    enum outcome outcome;
-    if (rollout_request_skips_steps(release->observed.service, build)) {
-        outcome = skip_steps(release);
-    } else {
-        outcome = take_steps(release);
+    const bool skips_steps = rollout_request_skips_steps(release->observed.service, build);
+    bool must_wait = false;
+    if (!skips_steps) {
+        OUTCOME_TRY(check_for_pause(release, &must_wait));
     }
+    if (must_wait) {
+        return OUTCOME_OK;
+    }
+
+    const enum outcome outcome = skips_steps ? skip_steps(release) : take_steps(release);
     *has_gone_back = !release->waiter.is_unreachable;
 
     if (outcome == OUTCOME_FAILED && release->platform->stop == NULL && !release->is_stranded) {

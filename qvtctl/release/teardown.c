@@ -243,11 +243,12 @@ static enum outcome advance_build(struct teardown *teardown, struct build_teardo
 
     if (service_need == NULL) {
         OUTCOME_TRY(drains_cancel_for_standby(release, &state));
-        release_print(release, "build %s stays as a standby", build->name);
+        release_print(release, "build %s %s", build->name,
+                      state.silo_count > 0 ? "stays as a standby" : "would stay as a standby, but has no silo");
         build->phase = TEARDOWN_KEPT;
     } else if (release_waited_ms(release, teardown->drained_ms) >= SHARE_TIMEOUT_MS) {
-        return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", build->name,
-                           service_need);
+        return failure_add(release->failure, OUTCOME_FAILED, "build %s %s, because %s", build->name,
+                           release_describe_unstopped(release, build->name, "keeps running"), service_need);
     }
     return OUTCOME_OK;
 }
@@ -299,7 +300,8 @@ static enum outcome poll_before_step(struct release *release, const struct build
     }
 
     if (rollout_waiter_is_time_over(&release->waiter)) {
-        return failure_add(release->failure, OUTCOME_TIMED_OUT, "timed out, and build %s still runs", build->name);
+        return failure_add(release->failure, OUTCOME_TIMED_OUT, "timed out, and build %s %s", build->name,
+                           release_describe_unstopped(release, build->name, "still runs"));
     }
     if (release->platform->watch != NULL) {
         return release->platform->watch(release);

@@ -5,6 +5,8 @@ import contextlib
 import re
 import sqlite3
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
@@ -248,6 +250,42 @@ class OldBuilds(Case):
         self.assertIn("takes the steps again", self.release("b", "--for", "3s").stdout)
         self.assertRegex(self.ctl("services"), r"b +PROVEN +target +1 +25%")
         self.assertEqual("NOT_READY", self.ask("GET", "/v1/silos/b-1/ready").reason)
+
+    def test_one_woken_silo_does_not_end_the_return_to_an_old_build(self):
+        self.register("a-1")
+        self.register("a-2")
+        self.ok("DELETE", "/v1/silos/f-1")
+        self.await_current("a")
+
+        self.register("f-1")
+        time.sleep(1)  # the tracker would replace the stand-in at once
+        self.assertRegex(self.ctl("services"), r"a +PROVEN +current +2 +100%")
+
+        self.register("f-2")
+        self.await_current("f")
+
+    def test_the_cancelled_release_of_an_old_build_is_undone(self):
+        before = self.standings()
+        self.assertIn("takes the steps again", self.release("b", "--for", "1s").stdout)
+        self.ok("DELETE", "/v1/silos/b-1")
+
+        harness.until(lambda: self.ok("GET", "/v1/actor-types/orders/rollout")["rollout"].get("undone"), what="the undo")
+        self.assertEqual(before, self.standings())
+
+    def test_the_release_of_an_old_build_waits_while_another_rollout_is_paused(self):
+        self.register("g-1")
+        self.ctl("rollout", "pause", "orders", "--why", "look")
+        done = self.release("b", "--for", "2s")
+        self.assertEqual(1, done.stdout.count("build b waits, because another rollout is paused"), done)
+        self.assertIn("has not begun in time: another rollout is paused", done.stderr)
+        self.assertRegex(self.ctl("services"), r"g +UNTRIED +target")
+
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(self.release, "b", "--for", "4s")
+            time.sleep(1.5)  # the release must outlast a part of the pause
+            self.ctl("rollout", "resume", "orders")
+        self.assertIn("takes the steps again", waiting.result().stdout)
+        self.assertRegex(self.ctl("services"), r"b +PROVEN +target +1 +25%")
 
     def test_the_release_of_a_recent_build_takes_no_steps(self):
         self.assertIn("takes no steps", self.release("c", "--for", "3s").stdout)
