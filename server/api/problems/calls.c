@@ -159,7 +159,7 @@ static void describe_places(char text[SENTENCES_MAX], const struct lossy_build *
 static void warn_of_losses(struct problems *problems, const struct lossy_build *build)
 {
     const struct owner owner = build->owner;
-    const struct loss_counts *counts = &build->losses.counts;
+    const struct minute_counts *counts = &build->losses.counts;
     const Quark__Version__V1__Tolerance tolerance = mirror_owner_tolerance(problems->mirror, owner);
     if (!loss_warnings_judge(&controller_calls(problems->cluster->controller)->loss_warnings, build->key, counts,
                              tolerance_failure_share(&tolerance), traffic_now_us(traffic_of(problems)))) {
@@ -183,8 +183,8 @@ static void warn_of_losses(struct problems *problems, const struct lossy_build *
 
     problems_add(problems, &problem,
                  "the current %s %s of \"%s\" has lost %" PRIu64 " of %" PRIu64 " %s in the last minute (%s)%s",
-                 owner.kind->build_noun, UTF8_SHORT(build->name), UTF8_SHORT(owner.name), loss_counts_lost(counts),
-                 loss_counts_all(counts), problems_words(problems, owner).calls, kinds, places);
+                 owner.kind->build_noun, UTF8_SHORT(build->name), UTF8_SHORT(owner.name), losses_count_lost(counts),
+                 losses_count_all(counts), problems_words(problems, owner).calls, kinds, places);
 }
 
 static struct endpoint_name find_given_up_endpoint(const struct problems *problems, qvt_slice actor_type)

@@ -11,9 +11,9 @@
 enum { NAMED_RATE_FACTOR = 3 };
 
 struct loss_sum {
-    struct loss_counts counts;
+    struct minute_counts counts;
     const struct mirror_silo *worst; /* the silo with the most lost calls; NULL: none has lost any */
-    struct loss_counts of_worst;
+    struct minute_counts of_worst;
 };
 
 static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
@@ -23,7 +23,7 @@ static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
     sum->counts.unanswered += more->counts.unanswered;
     sum->counts.silences += more->counts.silences;
 
-    if (loss_counts_lost(&more->of_worst) > loss_counts_lost(&sum->of_worst)) {
+    if (losses_count_lost(&more->of_worst) > losses_count_lost(&sum->of_worst)) {
         sum->worst = more->worst;
         sum->of_worst = more->of_worst;
     }
@@ -32,8 +32,15 @@ static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
 struct silo_search {
     const struct failing_silos *failing;
     uint64_t build_key; /* 0: silos of any build count */
+    int64_t now_us;
     struct loss_sum sum;
 };
+
+static struct silo_search begin_search(const struct failing_silos *failing, uint64_t build_key)
+{
+    const int64_t now_us = store_monotonic_us(failing->calls->exchange.store);
+    return (struct silo_search){.failing = failing, .build_key = build_key, .now_us = now_us};
+}
 
 static void add_silo(void *data, const struct mirror_silo *silo)
 {
@@ -43,16 +50,15 @@ static void add_silo(void *data, const struct mirror_silo *silo)
         return;
     }
 
-    const struct silo_summary summary = silo_calls_summary(search->failing->calls, silo);
-    const struct loss_counts counts = {summary.ok, summary.failed, summary.unanswered, summary.silences};
+    const struct minute_counts counts = silo_calls_of_minute(search->failing->calls, silo, search->now_us);
     join_sums(&search->sum, &(struct loss_sum){.counts = counts, .worst = silo, .of_worst = counts});
 }
 
 static const struct mirror_silo *find_named_silo(const struct loss_sum *sum)
 {
-    const uint64_t lost = loss_counts_lost(&sum->of_worst), calls = loss_counts_all(&sum->of_worst);
-    const uint64_t others_lost = loss_counts_lost(&sum->counts) - lost;
-    const uint64_t others_calls = loss_counts_all(&sum->counts) - calls;
+    const uint64_t lost = losses_count_lost(&sum->of_worst), calls = losses_count_all(&sum->of_worst);
+    const uint64_t others_lost = losses_count_lost(&sum->counts) - lost;
+    const uint64_t others_calls = losses_count_all(&sum->counts) - calls;
     if (lost <= others_lost || others_calls == 0) {
         return NULL;
     }
@@ -69,7 +75,7 @@ static const struct mirror *mirror_of(const struct failing_silos *failing)
 struct build_losses losses_of_build(const struct failing_silos *failing, const struct mirror_service *service,
                                     uint64_t build_key)
 {
-    struct silo_search search = {.failing = failing, .build_key = build_key};
+    struct silo_search search = begin_search(failing, build_key);
     mirror_visit_service_silos(mirror_of(failing), service, add_silo, &search);
     return (struct build_losses){search.sum.counts, find_named_silo(&search.sum)};
 }
@@ -115,7 +121,7 @@ static void add_set(void *data, const struct version_set *set)
         return;
     }
 
-    struct silo_search of_set = {.failing = search->failing};
+    struct silo_search of_set = begin_search(search->failing, 0);
     version_set_visit_silos(set, add_silo, &of_set);
     share_sum(search->shared, set, &of_set.sum);
     join_sums(&search->sum, &of_set.sum);
@@ -123,10 +129,11 @@ static void add_set(void *data, const struct version_set *set)
 
 /* A silo's counts are those of all its types. Nobody says which type an unanswered call was for, so each type gets a
  * part of those calls that matches its part of the reported ones. */
-static struct loss_counts find_part_of_type(const struct loss_counts *of_silos, const struct comparison_calls *of_type)
+static struct minute_counts find_part_of_type(const struct minute_counts *of_silos,
+                                              const struct comparison_calls *of_type)
 {
-    struct loss_counts part = {.ok = min_u64(of_silos->ok, of_type->ok),
-                               .failed = min_u64(of_silos->failed, of_type->failed)};
+    struct minute_counts part = {.ok = min_u64(of_silos->ok, of_type->ok),
+                                 .failed = min_u64(of_silos->failed, of_type->failed)};
 
     const double share = (double)(part.ok + part.failed) / (double)max_u64(of_silos->ok + of_silos->failed, 1);
     part.unanswered = (uint64_t)(share * (double)of_silos->unanswered);
@@ -205,16 +212,16 @@ static void remember_warning(struct loss_warnings *warnings, uint64_t key, int64
 }
 
 /* If the silos report no calls, nobody knows what share the reports of callers are. */
-static bool reaches(const struct loss_counts *counts, struct loss_threshold threshold, double tolerated)
+static bool reaches(const struct minute_counts *counts, struct loss_threshold threshold, double tolerated)
 {
-    const uint64_t lost = loss_counts_lost(counts);
+    const uint64_t lost = losses_count_lost(counts);
     if (lost < threshold.calls || counts->ok + counts->failed == 0) {
         return false;
     }
-    return (double)lost / (double)loss_counts_all(counts) >= threshold.share + tolerated;
+    return (double)lost / (double)losses_count_all(counts) >= threshold.share + tolerated;
 }
 
-bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct loss_counts *counts,
+bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct minute_counts *counts,
                          double tolerated, int64_t now_us)
 {
     forget_old_warnings(warnings, now_us);

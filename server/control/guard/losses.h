@@ -8,23 +8,18 @@
 
 #include "server/control/guard/failing_silos.h"
 
-/* RecentCalls in silo.proto explains the members. */
-struct loss_counts {
-    uint64_t ok, failed, unanswered, silences;
-};
-
-static inline uint64_t loss_counts_lost(const struct loss_counts *counts)
+static inline uint64_t losses_count_lost(const struct minute_counts *counts)
 {
     return counts->failed + counts->unanswered + counts->silences;
 }
 
-static inline uint64_t loss_counts_all(const struct loss_counts *counts)
+static inline uint64_t losses_count_all(const struct minute_counts *counts)
 {
-    return counts->ok + loss_counts_lost(counts);
+    return counts->ok + losses_count_lost(counts);
 }
 
 struct build_losses {
-    struct loss_counts counts;
+    struct minute_counts counts;
     /* The silo that has most of the losses, at three times the rate of the others. NULL: there is none. Borrowed until
      * the mirror changes. */
     const struct mirror_silo *silo;
@@ -56,7 +51,7 @@ void loss_warnings_deinit(struct loss_warnings *warnings);
 
 /* Whether the status warns of the build with this key. A warning ends at fewer losses than it begins, so this remembers
  * the answer. tolerated: the share of the calls that the policy lets fail. now_us: store_monotonic_us. */
-bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct loss_counts *counts,
+bool loss_warnings_judge(struct loss_warnings *warnings, uint64_t key, const struct minute_counts *counts,
                          double tolerated, int64_t now_us);
 
 #endif

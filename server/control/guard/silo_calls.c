@@ -57,6 +57,7 @@ struct entry {
     struct silo_streak streak;
     int64_t newest_bucket; /* its number, counted from the start of the clock */
     struct bucket buckets[BUCKETS];
+    struct minute_counts in_buckets; /* the sum of all buckets, also of those that are older than a minute */
     struct silence_mark marks[MARKS_MAX];
 
     struct silo_summary others;
@@ -230,19 +231,41 @@ static int64_t oldest_bucket_at(int64_t now_us)
     return max_i64(bucket_number_at(now_us) - BUCKETS + 1, 0);
 }
 
+static void subtract_bucket(struct minute_counts *sum, const struct bucket *bucket)
+{
+    sum->ok -= bucket->ok;
+    sum->failed -= bucket->failed;
+    sum->unanswered -= bucket->unanswered;
+    sum->silences -= bucket->silences;
+}
+
 static struct bucket *current_bucket(struct entry *entry, int64_t now_us)
 {
     entry->newest_bucket = max_i64(entry->newest_bucket, oldest_bucket_at(now_us) - 1);
     while (entry->newest_bucket < bucket_number_at(now_us)) {
         entry->newest_bucket++;
-        entry->buckets[entry->newest_bucket % BUCKETS] = (struct bucket){.ok = 0};
+        struct bucket *reused = &entry->buckets[entry->newest_bucket % BUCKETS];
+        subtract_bucket(&entry->in_buckets, reused);
+        *reused = (struct bucket){.ok = 0};
     }
     return &entry->buckets[entry->newest_bucket % BUCKETS];
 }
 
-static void add_saturating(uint32_t *count, uint64_t more)
+/* Returns how much it has added. */
+static uint32_t add_saturating(uint32_t *count, uint64_t more)
 {
-    *count += (uint32_t)min_u64(more, UINT32_MAX - *count);
+    const uint32_t added = (uint32_t)min_u64(more, UINT32_MAX - *count);
+    *count += added;
+    return added;
+}
+
+static void add_counts(struct entry *entry, struct minute_counts more, int64_t now_us)
+{
+    struct bucket *bucket = current_bucket(entry, now_us);
+    entry->in_buckets.ok += add_saturating(&bucket->ok, more.ok);
+    entry->in_buckets.failed += add_saturating(&bucket->failed, more.failed);
+    entry->in_buckets.unanswered += add_saturating(&bucket->unanswered, more.unanswered);
+    entry->in_buckets.silences += add_saturating(&bucket->silences, more.silences);
 }
 
 void silo_calls_count_report(struct silo_calls *calls, const struct mirror_silo *silo, const struct silo_report *report,
@@ -253,9 +276,7 @@ void silo_calls_count_report(struct silo_calls *calls, const struct mirror_silo 
         return;
     }
 
-    struct bucket *bucket = current_bucket(entry, now_us);
-    add_saturating(&bucket->ok, report->ok);
-    add_saturating(&bucket->failed, report->failed);
+    add_counts(entry, (struct minute_counts){.ok = report->ok, .failed = report->failed}, now_us);
     entry->heard_us = now_us;
 
     if (report->ok > 0) {
@@ -275,7 +296,7 @@ void silo_calls_count_unanswered(struct silo_calls *calls, uint64_t incarnation,
 
     struct entry *entry = entry_for_news(calls, incarnation, true, now_us);
     if (entry != NULL) {
-        add_saturating(&current_bucket(entry, now_us)->unanswered, requests);
+        add_counts(entry, (struct minute_counts){.unanswered = requests}, now_us);
     }
 }
 
@@ -288,7 +309,7 @@ void silo_calls_count_silence(struct silo_calls *calls, const struct mirror_silo
     }
 
     if (kind != STILL_SILENT) {
-        add_saturating(&current_bucket(entry, now_us)->silences, 1);
+        add_counts(entry, (struct minute_counts){.silences = 1}, now_us);
         const struct silo_streak news = {.silences = 1, .first_us = now_us, .last_us = now_us};
         join_streaks(&entry->streak, &news);
     }
@@ -312,20 +333,31 @@ void silo_calls_excuse(struct silo_calls *calls, const struct mirror_silo *silo,
 
 /* ---- reading ---- */
 
+/* Leaves out the buckets that current_bucket would reuse now. */
+static struct minute_counts count_own_minute(const struct entry *entry, int64_t now_us)
+{
+    struct minute_counts counts = entry->in_buckets;
+    const int64_t last_reused = min_i64(bucket_number_at(now_us), entry->newest_bucket + BUCKETS);
+    for (int64_t number = entry->newest_bucket + 1; number <= last_reused; number++) {
+        subtract_bucket(&counts, &entry->buckets[number % BUCKETS]);
+    }
+    return counts;
+}
+
 static struct silo_summary summarize_own(const struct entry *entry, int64_t now_us)
 {
-    struct silo_summary own = {.heard_us = entry->heard_us, .served_us = entry->served_us, .streak = entry->streak};
+    const struct minute_counts counts = count_own_minute(entry, now_us);
+    struct silo_summary own = {.ok = counts.ok,
+                               .failed = counts.failed,
+                               .silences = counts.silences,
+                               .unanswered = counts.unanswered,
+                               .heard_us = entry->heard_us,
+                               .served_us = entry->served_us,
+                               .streak = entry->streak};
 
-    const int64_t first_lately = bucket_number_at(now_us) - LATELY_S / BUCKET_S;
-    for (int64_t number = oldest_bucket_at(now_us); number <= entry->newest_bucket; number++) {
-        const struct bucket *bucket = &entry->buckets[number % BUCKETS];
-        own.ok += bucket->ok;
-        own.failed += bucket->failed;
-        own.silences += bucket->silences;
-        own.unanswered += bucket->unanswered;
-        if (number >= first_lately) {
-            own.ok_lately += bucket->ok;
-        }
+    const int64_t first_lately = max_i64(bucket_number_at(now_us) - LATELY_S / BUCKET_S, 0);
+    for (int64_t number = first_lately; number <= entry->newest_bucket; number++) {
+        own.ok_lately += entry->buckets[number % BUCKETS].ok;
     }
 
     for (const struct silence_mark *mark = entry->marks; mark < entry->marks + MARKS_MAX; mark++) {
@@ -347,6 +379,21 @@ struct silo_summary silo_calls_summary(const struct silo_calls *calls, const str
     struct silo_summary sum = summarize_own(entry, store_monotonic_us(calls->exchange.store));
     join_summaries(&sum, &entry->others);
     return sum;
+}
+
+struct minute_counts silo_calls_of_minute(const struct silo_calls *calls, const struct mirror_silo *silo,
+                                          int64_t now_us)
+{
+    const struct entry *entry = find_entry(calls, silo->incarnation);
+    if (entry == NULL) {
+        return (struct minute_counts){.ok = 0};
+    }
+
+    struct minute_counts counts = count_own_minute(entry, now_us);
+    counts.ok += entry->others.ok;
+    counts.failed += entry->others.failed;
+    counts.silences += entry->others.silences;
+    return counts;
 }
 
 static int64_t last_heartbeat_us(const struct entry *entry)

@@ -29,6 +29,11 @@ struct silo_streak {
     int64_t first_us, last_us; /* when it began, and its last report; SILO_CALLS_NEVER_US: there is no streak */
 };
 
+/* The calls of the last minute. RecentCalls in silo.proto explains the members. */
+struct minute_counts {
+    uint64_t ok, failed, unanswered, silences;
+};
+
 /* What trackers have heard of one silo. SiloSummary in exchange.proto explains the members. */
 struct silo_summary {
     uint64_t ok, failed, silences;
@@ -95,6 +100,10 @@ void silo_calls_excuse(struct silo_calls *calls, const struct mirror_silo *silo,
 
 /* What all trackers have heard. */
 struct silo_summary silo_calls_summary(const struct silo_calls *calls, const struct mirror_silo *silo);
+
+/* The counts of that summary alone. This is several times faster, for a caller that reads all silos. */
+struct minute_counts silo_calls_of_minute(const struct silo_calls *calls, const struct mirror_silo *silo,
+                                          int64_t now_us);
 
 /* For how long the silo's heartbeats have had no good call. Heartbeats that no tracker has told of prove nothing, so
  * the time starts over after a gap. */

@@ -93,17 +93,17 @@ static void losses_are_forgotten_after_a_minute(void)
     report("a", 70, 10);
     report_unanswered("b", 20);
 
-    const struct loss_counts counts = find_losses(&ALL_CALLS).counts;
-    EXPECT_EQUAL(loss_counts_lost(&counts), 30);
-    EXPECT_EQUAL(loss_counts_all(&counts), 100);
+    const struct minute_counts counts = find_losses(&ALL_CALLS).counts;
+    EXPECT_EQUAL(losses_count_lost(&counts), 30);
+    EXPECT_EQUAL(losses_count_all(&counts), 100);
 
     for (int seconds = 0; seconds < 65; seconds += 5) {
         world_advance_ms(&world, 5000);
         report("a", 10, 0);
         report("b", 10, 0);
     }
-    const struct loss_counts later = find_losses(&ALL_CALLS).counts;
-    EXPECT_EQUAL(loss_counts_lost(&later), 0);
+    const struct minute_counts later = find_losses(&ALL_CALLS).counts;
+    EXPECT_EQUAL(losses_count_lost(&later), 0);
     tear_down();
 }
 
@@ -129,7 +129,7 @@ static void type_gets_its_part_of_the_calls_of_its_silos(void)
     report("a", 300, 100);
     report_unanswered("a", 40);
 
-    const struct loss_counts counts = find_losses(&(struct comparison_calls){.ok = 100}).counts;
+    const struct minute_counts counts = find_losses(&(struct comparison_calls){.ok = 100}).counts;
     EXPECT_EQUAL(counts.ok, 100);
     EXPECT_EQUAL(counts.failed, 0);
     EXPECT_EQUAL(counts.unanswered, 10);
@@ -140,13 +140,13 @@ static void type_gets_its_part_of_the_calls_of_its_silos(void)
 
 static bool warns(uint64_t key, uint64_t ok, uint64_t failed)
 {
-    return loss_warnings_judge(&warnings, key, &(struct loss_counts){.ok = ok, .failed = failed}, 0, 0);
+    return loss_warnings_judge(&warnings, key, &(struct minute_counts){.ok = ok, .failed = failed}, 0, 0);
 }
 
 static void warning_needs_20_lost_calls_and_a_tenth(void)
 {
     static const struct {
-        struct loss_counts counts;
+        struct minute_counts counts;
         double tolerated;
         bool warns;
     } rows[] = {
@@ -181,7 +181,7 @@ static void warning_that_nobody_asks_about_is_forgotten(void)
     CU_ASSERT_TRUE(warns(1, 180, 20));
 
     const int64_t hour_us = INT64_C(3600000000);
-    CU_ASSERT_FALSE(loss_warnings_judge(&warnings, 1, &(struct loss_counts){.ok = 190, .failed = 10}, 0, hour_us));
+    CU_ASSERT_FALSE(loss_warnings_judge(&warnings, 1, &(struct minute_counts){.ok = 190, .failed = 10}, 0, hour_us));
     EXPECT_EQUAL(warnings.warned.count, 0);
     loss_warnings_deinit(&warnings);
 }
