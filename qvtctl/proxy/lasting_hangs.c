@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/text_hash.h"
 
 enum { MINUTE_S = 60 };
@@ -9,6 +10,10 @@ enum { MINUTE_S = 60 };
 /* Callers leave a healthy long poll too, so the counting must end by itself.
  * Test: counting_ends_a_minute_after_the_last_left_request. */
 enum { QUIET_S = 60 };
+
+/* A new proxy has seen only the first waits of a long poll, which are the short ones. So it may take one healthy poll
+ * for a hang. Test: counting_begins_with_two_hangs_on_the_current_build. */
+enum { HANGS_MIN = 2 };
 
 /* Returns the count as it is in the current minute. */
 static struct recent_count age_count(struct recent_count count, uint32_t now_s)
@@ -41,12 +46,17 @@ bool lasting_hangs_add(struct lasting_hangs *hangs, const struct caller_wait *wa
     }
 
     const char *endpoint = wait->endpoint->text;
-    uint32_t *until_s = &hangs->until_s[text_hash(endpoint, strlen(endpoint)) % VOTER_PATHS];
-    const bool begins = verdict == HANG_FOUND && wait->is_on_current;
-    if (!begins && now_s >= *until_s) {
+    struct recent_hangs *recent = &hangs->by_hash[text_hash(endpoint, strlen(endpoint)) % VOTER_PATHS];
+    if (now_s >= recent->until_s) {
+        recent->count = 0;
+    }
+
+    if (verdict == HANG_FOUND && wait->is_on_current) {
+        recent->count = min_u32(recent->count + 1, HANGS_MIN);
+    } else if (recent->count < HANGS_MIN) {
         return false;
     }
-    *until_s = now_s + QUIET_S;
+    recent->until_s = now_s + QUIET_S;
 
     /* A hang counts as a failed call already. */
     if (verdict == HANG_FOUND) {

@@ -2,7 +2,7 @@
  * allocates memory.
  *
  * If an endpoint hangs for only some of its requests, those waits soon become its usual wait, and hangs.h no longer
- * calls them hangs. So after a hang on the current build, each other request that its caller gives up on counts as
+ * calls them hangs. So after two hangs on the current build, each other request that its caller gives up on counts as
  * unanswered. That ends when nobody has given up at the endpoint for a minute. */
 #ifndef QVT_QVTCTL_PROXY_LASTING_HANGS_H
 #define QVT_QVTCTL_PROXY_LASTING_HANGS_H
@@ -12,7 +12,10 @@
 
 /* Private; start from all zero. */
 struct lasting_hangs {
-    uint32_t until_s[VOTER_PATHS]; /* until then, left requests count at the endpoints with this hash */
+    struct recent_hangs {
+        uint32_t count;
+        uint32_t until_s;   /* they are forgotten then */
+    } by_hash[VOTER_PATHS]; /* of the endpoint's name */
     struct endpoint_table table;
     struct recent_count {
         uint32_t minute;

@@ -142,6 +142,7 @@ class ServingCase(HangsCase):
     def start(self, **tolerate):
         super().start(**tolerate)
         self.users = {"old": USERS[:30]}
+        self.visit("old", "/cart")
 
     def serve_some_and_hang(self, path):
         """Three requests get a quick answer, and the users of 30 others give up."""
