@@ -51,8 +51,8 @@ struct http2_stream {
 /* Frames that cost much and carry nothing. */
 enum http2_noise {
     HTTP2_NOISE_EMPTY_DATA,    /* without END_STREAM */
-    HTTP2_NOISE_WINDOW_UPDATE, /* beyond two for each DATA frame sent */
-    HTTP2_NOISE_PING,          /* beyond one for each DATA frame sent, and acknowledgements */
+    HTTP2_NOISE_WINDOW_UPDATE, /* beyond two for each DATA frame sent, and for each response without DATA */
+    HTTP2_NOISE_PING,          /* beyond one for each of these, and acknowledgements */
     HTTP2_NOISE_SETTINGS,      /* and acknowledgements */
     HTTP2_NOISE_RESET,         /* RST_STREAM received, and those sent for the peer's mistakes */
     HTTP2_NOISE_PRIORITY,      /* and GOAWAY; frames of unknown types cost nothing and answer nothing */

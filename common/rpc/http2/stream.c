@@ -75,7 +75,8 @@ static int renew_source(struct http2_session *session)
 }
 
 /* A client may answer a DATA frame with a WINDOW_UPDATE for the stream, one for the connection, and a PING to
- * measure the connection. These frames do not count as noise. */
+ * measure the connection. These frames do not count as noise. A response without DATA allows them too, because gRPC's
+ * own clients send a WINDOW_UPDATE with each call, even if it is refused. */
 static void allow_answers(uint32_t noise[HTTP2_NOISE_COUNT])
 {
     uint32_t *updates = &noise[HTTP2_NOISE_WINDOW_UPDATE];
@@ -315,6 +316,10 @@ qvt_status http2_stream_respond(struct http2_stream *stream, const struct http2_
 
     stream->headers_sent = true;
     stream->local_ended = end;
+    if (end) {
+        allow_answers(stream->session->noise);
+    }
+
     uint8_t flags = end ? NGHTTP2_FLAG_END_STREAM : NGHTTP2_FLAG_NONE;
     int result = nghttp2_submit_headers(stream->session->ng, flags, stream->id, NULL, fields, count, NULL);
     http2_session_notify_output(stream->session);

@@ -261,6 +261,21 @@ static void frames_that_follow_answers_do_not_count_as_a_flood(void)
     stop(&fixture);
 }
 
+static void window_updates_that_follow_refusals_do_not_count_as_a_flood(void)
+{
+    struct fixture fixture;
+    start(&fixture);
+    connect_client(&fixture);
+    for (uint32_t i = 1; i <= 4 * LIMIT; i++) {
+        raw_client_send_request(&fixture.client, 2 * i + 1, "/test.A/Missing", qvt_slice_make("\0\0\0\0\2hi", 7));
+        CU_ASSERT_TRUE_FATAL(wait_for(&fixture, TYPE_HEADERS, 2 * i + 1));
+        send_noise(&fixture, &window_update, 2);
+    }
+    EXPECT_EQUAL(calmed(&fixture), 0);
+    raw_client_close(&fixture.client);
+    stop(&fixture);
+}
+
 static void floods_are_logged_once_a_second(void)
 {
     struct fixture fixture;
@@ -282,4 +297,6 @@ SUITE_MAIN("rpc/call/flood", SUITE_CASE(empty_data_end_the_connection), SUITE_CA
            SUITE_CASE(window_updates_end_the_connection), SUITE_CASE(priorities_end_the_connection),
            SUITE_CASE(settings_end_the_connection), SUITE_CASE(resets_end_the_connection),
            SUITE_CASE(provoked_resets_end_the_connection),
-           SUITE_CASE(frames_that_follow_answers_do_not_count_as_a_flood), SUITE_CASE(floods_are_logged_once_a_second))
+           SUITE_CASE(frames_that_follow_answers_do_not_count_as_a_flood),
+           SUITE_CASE(window_updates_that_follow_refusals_do_not_count_as_a_flood),
+           SUITE_CASE(floods_are_logged_once_a_second))

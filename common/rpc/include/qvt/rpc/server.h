@@ -47,7 +47,7 @@ typedef struct qvt_rpc_server_options {
     uint32_t max_call_memory_bytes;  /* memory that one decoded request may take; default 16 MiB */
     uint32_t preface_timeout_ms;     /* default 5000 */
     /* How many frames a second a connection may send before the server closes it with ENHANCE_YOUR_CALM; 0: no limit.
-     * Frames that answer the server's own DATA (window updates, PINGs that measure) do not count. */
+     * Frames that follow the server's own answers (window updates, PINGs that measure) do not count. */
     uint32_t max_empty_data;     /* default 100 */
     uint32_t max_window_updates; /* default 2000 */
     uint32_t max_pings;          /* default 500 */
