@@ -31,13 +31,13 @@ static void on_connection(void *data, struct MHD_Connection *connection, void **
         gateway->counters.connections_open++;
         gateway->counters.connections_total++;
         gateway->accepted_ms = uv_now(gateway->options.loop);
-        *context = gateway->new_peer_names;
+        *context = intake_open_connection(gateway->new_peer_names);
         gateway->new_peer_names = NULL;
         return;
     }
 
     gateway->counters.connections_open--;
-    tls_names_free(*context);
+    intake_close_connection(*context);
     *context = NULL;
 
     /* Over TLS the daemon has one end of a socket pair, and the client's socket is the relay's. */

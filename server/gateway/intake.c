@@ -4,9 +4,9 @@
  * serves the request. The connection is suspended until the answer is there. A large body waits in a queue before it
  * is parsed, because that takes some milliseconds.
  *
- * A URL that leaves no room for the headers is refused, and so is a body over --max-message-bytes. A client may leave requests unfinished for as long as it likes, so all
- * their bodies together have a limit too. Beyond it, the gateway refuses requests that hold more than an equal
- * share, so that small requests still get through. */
+ * A URL that leaves no room for the headers is refused, and so is a body over --max-message-bytes. A client may leave
+ * requests unfinished for as long as it likes, so all their bodies together have a limit too. Beyond it, the gateway
+ * refuses requests that hold more than an equal share, so that small requests still get through. */
 #include "server/gateway/intake.h"
 
 #include <assert.h>
@@ -19,6 +19,7 @@
 #include "base/secrets.h"
 #include "base/utf8.h"
 #include "rpc/net/socket.h"
+#include "rpc/net/tls_names.h"
 #include "server/gateway/browser.h"
 #include "server/gateway/pages.h"
 #include "server/gateway/watch.h"
@@ -132,9 +133,49 @@ static void refuse_long_url(struct request *request, struct MHD_Connection *conn
     request_refuse_on_socket(request, connection, MHD_HTTP_URI_TOO_LONG, &error);
 }
 
+static void end_request(struct request *request);
+
+/* If the parameters of a URL do not fit into its memory, the daemon drops the request without intake_on_completed. */
+static void end_forgotten_request(struct connection_state *state)
+{
+    if (state->request != NULL) {
+        end_request(state->request);
+    }
+}
+
+struct connection_state *intake_open_connection(qvt_rpc_peer_names *peer_names)
+{
+    struct connection_state *state = malloc(sizeof *state);
+    if (state == NULL) {
+        tls_names_free(peer_names);
+        return NULL;
+    }
+
+    *state = (struct connection_state){.peer_names = peer_names};
+    return state;
+}
+
+void intake_close_connection(struct connection_state *state)
+{
+    if (state == NULL) {
+        return;
+    }
+
+    end_forgotten_request(state);
+    tls_names_free(state->peer_names);
+    free(state);
+}
+
 void *intake_on_target(void *data, const char *target, struct MHD_Connection *connection)
 {
     struct gateway *gateway = data;
+    struct connection_state *state =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (state == NULL) {
+        return NULL;
+    }
+    end_forgotten_request(state);
+
     struct request *request = calloc(1, sizeof(*request));
     if (request == NULL) {
         return NULL;
@@ -145,6 +186,8 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
         return NULL;
     }
 
+    state->request = request;
+    request->connection_state = state;
     request->gateway = gateway;
     request->unary.id = ++gateway->counters.requests_total;
     gateway->counters.requests_open++;
@@ -382,17 +425,10 @@ static void count_end(const struct request *request)
     counters->answers[status - GATEWAY_CODE_MIN]++;
 }
 
-void intake_on_completed(void *data, struct MHD_Connection *connection, void **context,
-                         enum MHD_RequestTerminationCode code)
+static void end_request(struct request *request)
 {
-    struct gateway *gateway = data;
-    struct request *request = *context;
-    (void)connection;
-    (void)code;
-    http_loop_active(&gateway->loop);
-    if (request == NULL) {
-        return;
-    }
+    struct gateway *gateway = request->gateway;
+    request->connection_state->request = NULL;
 
     if (request->stream != NULL) {
         event_stream_leave(request->stream);
@@ -414,5 +450,18 @@ void intake_on_completed(void *data, struct MHD_Connection *connection, void **c
     work_queue_remove(&gateway->long_answers, &request->answer_item);
     long_json_free(request->long_answer);
     free(request);
-    *context = NULL;
+}
+
+void intake_on_completed(void *data, struct MHD_Connection *connection, void **context,
+                         enum MHD_RequestTerminationCode code)
+{
+    struct gateway *gateway = data;
+    (void)connection;
+    (void)code;
+    http_loop_active(&gateway->loop);
+
+    if (*context != NULL) {
+        end_request(*context);
+        *context = NULL;
+    }
 }

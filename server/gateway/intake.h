@@ -9,6 +9,13 @@
  * and the headers of the answer. */
 enum { INTAKE_HEAD_MEMORY = 32 * 1024 };
 
+/* Makes the socket context of a new connection, and takes the names, which may be NULL. NULL: there is no memory, so the
+ * connection is closed at its first request. */
+struct connection_state *intake_open_connection(qvt_rpc_peer_names *peer_names);
+
+/* NULL is fine. */
+void intake_close_connection(struct connection_state *state);
+
 /* The first line of a request has come. Makes the struct request, which is the context of the other two. */
 void *intake_on_target(void *data, const char *target, struct MHD_Connection *connection);
 

@@ -46,9 +46,8 @@ bool request_path_is(const struct request *request, const char *path)
 
 const qvt_rpc_peer_names *request_peer_names(const struct request *request)
 {
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    return info == NULL || info->socket_context == NULL ? &tls_names_none : info->socket_context;
+    const qvt_rpc_peer_names *names = request->connection_state->peer_names;
+    return names == NULL ? &tls_names_none : names;
 }
 
 struct sockaddr_storage request_peer_address(const struct request *request)

@@ -80,11 +80,18 @@ void gateway_complain(struct gateway *gateway, struct log_pace *pace, enum log_l
 /* Logs that a connection is closed because the process has no file descriptor left. */
 void gateway_complain_of_descriptors(struct gateway *gateway, const struct sockaddr_storage *peer);
 
-/* Invariants: answered at most once; suspended only while the answer is not known. Freed by MHD's completion
- * callback. */
+/* What the gateway keeps for each connection of the daemon. */
+struct connection_state {
+    qvt_rpc_peer_names *peer_names; /* NULL: the client has no verified certificate */
+    struct request *request;        /* NULL: none is open */
+};
+
+/* Invariants: answered at most once; suspended only while the answer is not known. intake.c frees it, at the latest
+ * with its connection. */
 struct request {
     qvt_rpc_unary unary; /* what the API's handlers see; must be the first member */
     struct gateway *gateway;
+    struct connection_state *connection_state;
     struct MHD_Connection *connection; /* NULL: the headers have not come */
     char *target;                      /* path and query as in the request line, still percent-encoded */
     const char *query;                 /* request_dispatch cuts it off the target; NULL: none */
