@@ -150,33 +150,36 @@ class UnreadAnswersOverTls(UnreadAnswers):
 
 
 class FullMemory(ReadersCase):
-    def fill_with_slow_readers(self):
-        """Each of them reads a little ten times a second, until the test ends."""
+    @contextlib.contextmanager
+    def filled_by_slow_readers(self):
+        """Each of them reads a little ten times a second."""
         self.register_large_silos()
         size = len(self.server.curl("GET", "/v1/silos").body)
-        self.readers = []
+        readers = []
 
         def read_all():
-            for reader in list(self.readers):
+            for reader in list(readers):
                 self.assertTrue(reader.recv(4096))
 
-        self.enterContext(self.repeating(read_all))
-        while (len(self.readers) + 2) * size < ANSWER_MEMORY_MAX:
-            reader = self.ask("/v1/silos")
-            self.assertIn(b" 200 ", reader.recv(100))
-            self.readers.append(reader)
+        with self.repeating(read_all):
+            while (len(readers) + 2) * size < ANSWER_MEMORY_MAX:
+                reader = self.ask("/v1/silos")
+                self.assertIn(b" 200 ", reader.recv(100))
+                readers.append(reader)
+            yield
 
     def test_if_all_clients_read_a_large_read_is_refused_and_a_write_is_answered(self):
-        self.fill_with_slow_readers()
-        refused = self.server.curl("GET", "/v1/silos")
-        self.assertEqual((429, "1"), (refused.status, refused.headers["retry-after"]), refused)
-        self.assertIn(f"limit of {ANSWER_MEMORY_MAX} bytes", refused.json["message"])
-
         labels = {f"label-{number}": "x" * 16000 for number in range(200)}
-        written = self.server.curl("POST", "/v1/silos", {"silo": {"siloId": "w", "address": "w", "port": 1, "labels": labels}})
-        self.assertEqual(labels, written.json["silo"]["labels"])
-        self.assertEqual(200, self.server.curl("GET", "/readyz").status)
-        self.assertNotIn("connection closed", self.server.log())
+        silo = {"siloId": "w", "address": "w", "port": 1, "labels": labels}
+
+        with self.filled_by_slow_readers():
+            refused = self.server.curl("GET", "/v1/silos")
+            self.assertEqual((429, "1"), (refused.status, refused.headers["retry-after"]), refused)
+            self.assertIn(f"limit of {ANSWER_MEMORY_MAX} bytes", refused.json["message"])
+
+            self.assertEqual(labels, self.server.curl("POST", "/v1/silos", {"silo": silo}).json["silo"]["labels"])
+            self.assertEqual(200, self.server.curl("GET", "/readyz").status)
+            self.assertNotIn("connection closed", self.server.log())
 
     def test_a_tracker_stops_while_requests_wait_for_memory(self):
         self.server = self.serve("--drain-grace=200ms")
