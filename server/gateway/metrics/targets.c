@@ -32,7 +32,7 @@ struct targets {
 
 /* What the targets need of a SiloInfo. */
 struct listed_silo {
-    qvt_slice id, address, zone, displaced_by;
+    qvt_slice id, address, zone, service, build_id, displaced_by;
     uint64_t port;
 };
 
@@ -85,14 +85,28 @@ static qvt_slice find_version(qvt_slice info, qvt_slice actor_type)
     return found;
 }
 
+/* If a service's build has no id, it is known by its version. */
+static qvt_slice name_build(const struct listed_silo *silo, qvt_slice version)
+{
+    if (silo->build_id.len == 0 && silo->service.len > 0) {
+        return version;
+    }
+    return silo->build_id;
+}
+
 static void write_labels(struct targets *targets, const struct listed_silo *silo, qvt_slice info)
 {
+    const qvt_slice version = find_version(info, qvt_slice_text(targets->list.actor_type));
     struct wire_field field;
+
     json_writer_begin_object(&targets->writer);
     write_label(targets, "", qvt_slice_text("silo"), silo->id);
     write_label(targets, "", qvt_slice_text("zone"), silo->zone);
-    write_label(targets, "", qvt_slice_text("version"), find_version(info, qvt_slice_text(targets->list.actor_type)));
+    write_label(targets, "", qvt_slice_text("version"), version);
 
+    /* Prometheus drops these labels unless the user relabels them, so they change no series by themselves. */
+    write_label(targets, "__meta_qvt_", qvt_slice_text("service"), silo->service);
+    write_label(targets, "__meta_qvt_", qvt_slice_text("build"), name_build(silo, version));
     while (wire_next(&info, &field)) {
         if (field.number == SILO_INFO_FIELD_LABELS) {
             qvt_slice name, value;
@@ -113,6 +127,8 @@ static struct listed_silo read_silo(qvt_slice info)
         case SILO_INFO_FIELD_ADDRESS: silo.address = field.bytes; break;
         case SILO_INFO_FIELD_PORT: silo.port = field.value; break;
         case SILO_INFO_FIELD_ZONE_ID: silo.zone = field.bytes; break;
+        case SILO_INFO_FIELD_SERVICE: silo.service = field.bytes; break;
+        case SILO_INFO_FIELD_BUILD_ID: silo.build_id = field.bytes; break;
         case SILO_INFO_FIELD_DISPLACED_BY: silo.displaced_by = field.bytes; break;
         default: break;
         }

@@ -39,6 +39,18 @@ class Targets(harness.TestCase):
         for query in ("port=0", "port=65536", "port=x", "cluster=a%20b", "zone=z", "cluster=%00"):
             self.assertEqual(400, server.curl("GET", f"{PATH}?{query}").status, query)
 
+    def test_meta_labels_name_the_service_and_the_build(self):
+        server = self.serve()
+        self.register(server, "named", "a.test", {"Order": "1.0.0"}, service="orders", buildId='7f3 "ü"')
+        self.register(server, "by-version", "b.test", {"Cart": "2.1.0"}, service="carts")
+        self.register(server, "no-service", "c.test", {"Pay": "3.0.0"})
+
+        self.assertCountEqual([
+            {"silo": "named", "version": "1.0.0", "__meta_qvt_service": "orders", "__meta_qvt_build": '7f3 "ü"'},
+            {"silo": "by-version", "version": "2.1.0", "__meta_qvt_service": "carts", "__meta_qvt_build": "2.1.0"},
+            {"silo": "no-service", "version": "3.0.0"},
+        ], [group["labels"] for group in server.curl("GET", PATH).json])
+
     def test_prometheus_scrapes_a_silo_with_its_labels(self):
         def scraped():
             self.assertIsNone(prometheus.poll())
@@ -50,7 +62,8 @@ class Targets(harness.TestCase):
 
         server = self.serve()
         # The tracker's own /metrics plays those of the silo.
-        self.register(server, "orders-1", "127.0.0.1", {"Order": "2.1.0"}, port=int(server.http.split(":")[1]), zoneId="z")
+        self.register(server, "orders-1", "127.0.0.1", {"Order": "2.1.0"}, port=int(server.http.split(":")[1]), zoneId="z",
+                      service="orders", buildId="7f3a9c1")
         page = (harness.ROOT / "docs/reference/monitoring.md").read_text()
         config = next(block for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL) if "http_sd_configs" in block)
         Path(self.folder, "prometheus.yml").write_text(
@@ -61,7 +74,8 @@ class Targets(harness.TestCase):
         self.addCleanup(prometheus.wait)
         self.addCleanup(prometheus.kill)
         self.assertEqual([{"__name__": "up", "job": "silos", "instance": server.http, "silo": "orders-1", "zone": "z",
-                           "version": "2.1.0"}], [series["metric"] for series in harness.until(scraped)])
+                           "version": "2.1.0", "service": "orders", "build": "7f3a9c1"}],
+                         [series["metric"] for series in harness.until(scraped)])
 
 
 if __name__ == "__main__":
