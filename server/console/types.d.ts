@@ -5,12 +5,12 @@ import type { components } from '../../build/console/openapi.js';
 type Schemas = components['schemas'];
 type MessageName<Full = keyof Schemas> = Full extends `quark.version.v1.${infer Name}` ? Name : never;
 
-// JSON leaves out scalars that are zero or empty. Lists, maps and these fields are always there.
+// JSON leaves out scalars that are zero or empty. Lists, maps and these fields are always there. An answer has no null.
 type Always = 'siloId' | 'actorType' | 'version' | 'targetVersion' | 'number' | 'cluster' | 'etag' | 'labels' | 'actorTypeVersions';
 type IsThere<T, K extends keyof T> = K extends Always ? true : NonNullable<T[K]> extends unknown[] ? true : false;
 type Received<T> = T extends (infer Item)[] ? Received<Item>[]
   : T extends object ? { [K in keyof T as IsThere<T, K> extends true ? K : never]-?: Received<NonNullable<T[K]>> }
-    & { [K in keyof T as IsThere<T, K> extends true ? never : K]: Received<T[K]> }
+    & { [K in keyof T as IsThere<T, K> extends true ? never : K]: Received<Exclude<T[K], null>> }
   : T;
 
 declare global {

@@ -22,7 +22,7 @@ struct encoder {
 /* google.aip.dev/203 */
 static bool is_output_only(const struct model_field *field)
 {
-    return strncmp(field->comment, "Output only", strlen("Output only")) == 0;
+    return model_is_marked(field, "Output only");
 }
 
 static bool is_text(const struct model_field *field)

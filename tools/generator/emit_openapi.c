@@ -22,7 +22,8 @@ struct openapi {
 
 /* ---- schemas ---- */
 
-/* The members of a schema, without braces. */
+/* Each function whose name ends with `_schema` returns the members of a schema, without braces. */
+
 static const char *scalar_schema(enum model_type type)
 {
     switch (type) {
@@ -44,7 +45,7 @@ static const char *scalar_schema(enum model_type type)
     }
 }
 
-static const char *well_known_schema(struct openapi *doc, const struct model_message *message)
+static const char *well_known_schema(const struct model_message *message)
 {
     static const struct {
         const char *name;
@@ -52,7 +53,7 @@ static const char *well_known_schema(struct openapi *doc, const struct model_mes
     } schemas[] = {
         {"Timestamp", "\"type\": \"string\", \"format\": \"date-time\""},
         {"Duration", "\"type\": \"string\", \"pattern\": \"^-?[0-9]+(\\\\.[0-9]{1,9})?s$\", \"example\": \"1.5s\""},
-        {"FieldMask", "\"type\": \"string\", \"description\": \"Field names joined by commas.\""},
+        {"FieldMask", "\"type\": \"string\", \"example\": \"firstField,secondField.innerField\""},
         {"Any",
          "\"type\": \"object\", \"properties\": {\"@type\": {\"type\": \"string\"}}, \"additionalProperties\": true"},
         {"Empty", "\"type\": \"object\""},
@@ -65,31 +66,58 @@ static const char *well_known_schema(struct openapi *doc, const struct model_mes
     }
 
     /* The other well-known types are wrappers of one value. */
-    return text_format(doc->emit->arena, "%s, \"nullable\": true", scalar_schema(message->fields[0].type));
+    return scalar_schema(message->fields[0].type);
 }
 
-/* Writes `{"$ref": …}` and records that the document needs the schema. A well-known type is written in place. */
-static void write_message_ref(struct openapi *doc, const struct model_message *message)
+/* Returns the member `"$ref": …`, and adds the type to those whose schemas the document needs. */
+static const char *reference_schema(struct openapi *doc, struct set *needed, const void *type, const char *full_name)
+{
+    (void)set_add(doc->emit->arena, needed, type);
+    return text_format(doc->emit->arena, "\"$ref\": \"#/components/schemas/%s\"", full_name);
+}
+
+/* A well-known type is written in place, and another message as a reference. */
+static const char *message_schema(struct openapi *doc, const struct model_message *message)
 {
     if (model_is_well_known(message)) {
-        text_add(doc->out, "{%s}", well_known_schema(doc, message));
-        return;
+        return well_known_schema(message);
     }
-
-    (void)set_add(doc->emit->arena, &doc->messages, message);
-    text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", message->full_name);
+    return reference_schema(doc, &doc->messages, message, message->full_name);
 }
 
-static void write_value(struct openapi *doc, const struct model_field *field)
+/* The schema of one value of the field, even if the field is a list. */
+static const char *value_schema(struct openapi *doc, const struct model_field *field)
 {
     if (field->message != NULL) {
-        write_message_ref(doc, field->message);
-    } else if (field->enumeration != NULL) {
-        (void)set_add(doc->emit->arena, &doc->enums, field->enumeration);
-        text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", field->enumeration->full_name);
-    } else {
-        text_add(doc->out, "{%s}", scalar_schema(field->type));
+        return message_schema(doc, field->message);
     }
+    if (field->enumeration != NULL) {
+        return reference_schema(doc, &doc->enums, field->enumeration, field->enumeration->full_name);
+    }
+    return scalar_schema(field->type);
+}
+
+static const char *field_schema(struct openapi *doc, const struct model_field *field)
+{
+    if (field->is_map) {
+        return text_format(doc->emit->arena, "\"type\": \"object\", \"additionalProperties\": {%s}",
+                           value_schema(doc, &field->message->fields[1]));
+    }
+    if (field->repeated) {
+        return text_format(doc->emit->arena, "\"type\": \"array\", \"items\": {%s}", value_schema(doc, field));
+    }
+    return value_schema(doc, field);
+}
+
+static bool is_wrapper(const struct model_field *field)
+{
+    return !field->repeated && field->message != NULL &&
+           strcmp(field->message->file->name, "google/protobuf/wrappers.proto") == 0;
+}
+
+static bool is_reference(const char *schema)
+{
+    return strncmp(schema, "\"$ref\"", strlen("\"$ref\"")) == 0;
 }
 
 /* Comments name fields between backticks, as the .proto file spells them: `silo_id`. In JSON, it is `siloId`. */
@@ -124,29 +152,25 @@ static void write_comment(struct openapi *doc, const char *indent, const char *n
     }
 }
 
-/* Writes the schema of a field's value, with the comment: a reference, or the JSON form of a scalar, list or map. */
-static void write_field_schema(struct openapi *doc, const struct model_field *field, const char *comment)
+/* Writes the schema of a message's field, with its comment. If "left out" differs from 0 or false, the field is
+ * nullable, because a generated client could otherwise not leave it out. */
+static void write_property(struct openapi *doc, const struct model_field *field)
 {
-    bool refers = field->enumeration != NULL || field->message != NULL;
-    if (field->is_map) {
-        text_raw(doc->out, "{\"type\": \"object\", \"additionalProperties\": ");
-        write_value(doc, &field->message->fields[1]);
-    } else if (field->repeated) {
-        text_raw(doc->out, "{\"type\": \"array\", \"items\": ");
-        write_value(doc, field);
-    } else if (refers && *comment != '\0') {
-        /* Readers ignore the members beside $ref, so the description needs a schema around it. */
-        text_raw(doc->out, "{\"allOf\": [");
-        write_value(doc, field);
-        text_raw(doc->out, "]");
-    } else if (refers) {
-        write_value(doc, field);
-        return;
+    const char *schema = field_schema(doc, field);
+    const bool is_nullable = field->is_optional || is_wrapper(field);
+
+    /* Readers ignore the members beside $ref, so further members need a schema around it. No other schema gets allOf,
+     * because generators take that for inheritance. */
+    if (is_reference(schema) && (is_nullable || *field->comment != '\0')) {
+        text_add(doc->out, "{\"allOf\": [{%s}]", schema);
     } else {
-        text_add(doc->out, "{%s", scalar_schema(field->type));
+        text_add(doc->out, "{%s", schema);
     }
 
-    write_comment(doc, " ", "description", comment);
+    if (is_nullable) {
+        text_raw(doc->out, ", \"nullable\": true");
+    }
+    write_comment(doc, " ", "description", field->comment);
     text_raw(doc->out, "}");
 }
 
@@ -164,7 +188,7 @@ static void write_message(struct openapi *doc, const struct model_message *messa
         text_raw(doc->out, "          ");
         text_json_literal(doc->out, message->fields[i].json_name);
         text_raw(doc->out, ": ");
-        write_field_schema(doc, &message->fields[i], message->fields[i].comment);
+        write_property(doc, &message->fields[i]);
         text_raw(doc->out, i + 1 < message->field_count ? ",\n" : "\n        }\n      }");
     }
 }
@@ -293,9 +317,7 @@ static void write_parameter(struct openapi *doc, const char *place, const char *
     text_add(doc->out, ", \"in\": \"%s\"%s", place, strcmp(place, "path") == 0 ? ", \"required\": true" : "");
 
     write_comment(doc, " ", "description", field->comment);
-    text_raw(doc->out, ", \"schema\": ");
-    write_field_schema(doc, field, "");
-    text_raw(doc->out, "}");
+    text_add(doc->out, ", \"schema\": {%s}}", field_schema(doc, field));
 }
 
 /* The dotted name of a field in a query string, in the spellings of the .proto file and of JSON. */
@@ -315,14 +337,15 @@ static struct query_name query_name_of(struct emit *emit, const struct query_nam
 }
 
 /* Writes a query parameter for each field that the path does not capture. An inner message gets one for each of its
- * fields. Messages below that second level are left out. */
+ * fields. Messages below that second level are left out. So is a field whose comment begins with "gRPC only". */
 static void write_query(struct openapi *doc, const struct model_route *route, const struct model_message *message,
                         const struct query_name *parent, size_t *count)
 {
     for (size_t i = 0; i < message->field_count; i++) {
         const struct model_field *field = &message->fields[i];
         const struct query_name name = query_name_of(doc->emit, parent, field);
-        if (is_captured(route, name.proto) || (field->repeated && field->message != NULL)) {
+        if (is_captured(route, name.proto) || (field->repeated && field->message != NULL) ||
+            model_is_marked(field, "gRPC only")) {
             continue;
         }
 
@@ -358,21 +381,22 @@ static void write_body(struct openapi *doc, const struct model_route *route)
         return;
     }
 
-    text_raw(doc->out,
-             "        \"requestBody\": {\"required\": true, \"content\": {\"application/json\": {\"schema\": ");
-    write_message_ref(doc, route->body_field == NULL ? route->method->input : route->body_field->message);
-    text_raw(doc->out, "}}},\n");
+    const struct model_message *body = route->body_field == NULL ? route->method->input : route->body_field->message;
+    text_add(
+        doc->out,
+        "        \"requestBody\": {\"required\": true, \"content\": {\"application/json\": {\"schema\": {%s}}}},\n",
+        message_schema(doc, body));
 }
 
 static void write_responses(struct openapi *doc, const struct model_route *route)
 {
+    const char *schema = message_schema(doc, route->method->output);
     bool stream = route->method->server_streaming;
+
     text_raw(doc->out, "        \"responses\": {\n          \"200\": {\"description\": \"OK\", \"content\": {");
-    text_add(doc->out, "\"%s\": {\"schema\": ", stream ? "text/event-stream" : "application/json");
-    write_message_ref(doc, route->method->output);
+    text_add(doc->out, "\"%s\": {\"schema\": {%s}", stream ? "text/event-stream" : "application/json", schema);
     if (stream) {
-        text_raw(doc->out, "}, \"application/x-ndjson\": {\"schema\": ");
-        write_message_ref(doc, route->method->output);
+        text_add(doc->out, "}, \"application/x-ndjson\": {\"schema\": {%s}", schema);
     }
 
     text_raw(
@@ -471,8 +495,10 @@ static void write_head(struct openapi *doc, const struct model_service *service)
     write_comment(doc, "\n    ", "version", version == NULL ? "v1" : version + 1);
     write_comment(doc, "\n    ", "description", service->comment);
 
+    text_raw(doc->out, "\n  },\n  \"servers\": [{\"url\": \"/\"}],\n");
+
     /* The empty requirement is for servers without credentials, which serve everybody. */
-    text_raw(doc->out, "\n  },\n  \"security\": [{\"token\": []}, {}],\n");
+    text_raw(doc->out, "  \"security\": [{\"token\": []}, {}],\n");
 }
 
 static void write_array(struct emit *emit, const struct model_service *service, const struct buf *document)

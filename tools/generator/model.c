@@ -110,6 +110,11 @@ const struct model_message *model_held_message(const struct model_field *field)
     return field->is_map ? field->message->fields[1].message : field->message;
 }
 
+bool model_is_marked(const struct model_field *field, const char *mark)
+{
+    return strncmp(field->comment, mark, strlen(mark)) == 0;
+}
+
 bool model_is_well_known(const struct model_message *message)
 {
     static const char *const names[] = {
@@ -336,6 +341,15 @@ static enum model_presence presence_of(const struct model_file *file,
     return type == TYPE_STRING ? PRESENCE_POINTER : PRESENCE_HAS;
 }
 
+/* protoc gives the label `optional` to each singular field of proto3, and to each member of a oneof. */
+static bool is_declared_optional(const struct model_file *file, const Google__Protobuf__FieldDescriptorProto *proto)
+{
+    if (file->proto3) {
+        return proto->proto3_optional;
+    }
+    return proto->label == GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_OPTIONAL && !proto->has_oneof_index;
+}
+
 static void add_field(struct model *model, struct model_message *message,
                       const Google__Protobuf__FieldDescriptorProto *proto, const struct location *at)
 {
@@ -346,6 +360,7 @@ static void add_field(struct model *model, struct model_message *message,
     field->number = proto->number;
     field->type = (enum model_type)proto->type;
     field->repeated = proto->label == GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_REPEATED;
+    field->is_optional = is_declared_optional(message->file, proto);
     field->presence = presence_of(message->file, proto);
     field->parent = message;
     read_comment_and_line(model, message->file, at, &field->comment, &field->line);

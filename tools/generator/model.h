@@ -59,8 +59,9 @@ struct model_field {
     int32_t number;
     enum model_type type;
     enum model_presence presence;
-    bool repeated; /* true for maps too */
-    bool is_map;   /* `message` is then the map's entry, with the fields key and value */
+    bool repeated;    /* true for maps too */
+    bool is_map;      /* `message` is then the map's entry, with the fields key and value */
+    bool is_optional; /* the field is declared with the keyword `optional` */
     const struct model_message *parent;
     const struct model_message *message;  /* set for TYPE_MESSAGE */
     const struct model_enum *enumeration; /* set for TYPE_ENUM */
@@ -207,6 +208,9 @@ const char *model_type_name(const struct model_field *field);
 
 /* The message type of the field, or of the values if the field is a map. NULL if that type is not a message. */
 const struct model_message *model_held_message(const struct model_field *field);
+
+/* Whether the field's comment begins with these words, such as "Output only". */
+bool model_is_marked(const struct model_field *field, const char *mark);
 
 /* Whether the message is one of those google.protobuf types that JSON writes in a form of their own. */
 bool model_is_well_known(const struct model_message *message);

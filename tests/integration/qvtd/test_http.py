@@ -9,6 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from google.protobuf import descriptor_pb2
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
@@ -498,6 +500,36 @@ class Http(harness.TestCase):
         document = self.get("/openapi.json").json
         self.assertEqual({"token": {"type": "http", "scheme": "bearer"}}, document["components"]["securitySchemes"])
         self.assertEqual([{"token": []}, {}], document["security"])
+
+    def test_the_openapi_document_offers_only_the_parameters_that_a_watch_over_http_uses(self):
+        paths = self.get("/openapi.json").json["paths"]
+        for path in ("/v1/watch", "/v1/clusters/{cluster}/watch"):
+            offered = {parameter["name"].partition(".")[0] for parameter in paths[path]["get"]["parameters"]}
+            self.assertEqual({"cluster", "actorTypes", "siloIds", "actorTypePrefixes", "siloIdPrefixes", "resumeAfter", "recordKinds"},
+                             offered)
+
+        with self.server.changes("/v1/watch?silent=1&stillSilent=2&brieflySilent=3&answersFinds=true&acknowledged.revision=1") as lines:
+            self.register("silo-1")
+            self.assertIn("silo-1", next(line for line in iter(lines.read_line, "") if "progress" not in line))
+
+    def test_the_openapi_document_suits_generators(self):
+        document = self.get("/openapi.json").json
+        self.assertEqual([{"url": "/"}], document["servers"])
+
+        optional, nullable = set(), set()
+        for name, schema in document["components"]["schemas"].items():
+            if name.startswith("quark.") and "properties" in schema:
+                message = descriptor_pb2.DescriptorProto()
+                harness.messages().SiloInfo.DESCRIPTOR.file.pool.FindMessageTypeByName(name).CopyToProto(message)
+                optional |= {(name, field.name.replace("_", "")) for field in message.field if field.proto3_optional}
+
+            for field, value in schema.get("properties", {}).items():
+                self.assertTrue(all("$ref" in part for part in value.get("allOf", [])), (name, field))
+                if value.get("nullable"):
+                    nullable.add((name, field.lower()))
+
+        self.assertIn(("quark.version.v1.Policy", "noolder"), optional)
+        self.assertEqual(optional, nullable)
 
     def test_the_openapi_document_names_fields_as_answers_do(self):
         document = self.get("/openapi.json").json

@@ -42,6 +42,26 @@ class Moves(SnapshotTestCase):
             register(server, silo_id)
             self.assertEqual(expected, scheduling(server, silo_id))
 
+    def test_over_http_a_restore_takes_the_saved_answer_as_it_is(self):
+        first, second = self.over_sqlite(), self.over_redis()
+        self.fill(first)
+
+        for cluster in ("default", "blue"):
+            path = f"/v1/clusters/{cluster}/snapshot"
+            saved = first.curl("GET", path + "?linearizable=true")
+            for mistake in ("dryrun", "forced", "report"):
+                refused = second.curl("PUT", path, {**saved.json, mistake: True})
+                self.assertEqual((400, True), (refused.status, f"{mistake}: unknown field" in refused.body), refused)
+            self.assertEqual(200, second.curl("PUT", path + "?dryRun=true", {**saved.json, "age": "3s"}).status)
+            self.assertEqual({}, modes(second, cluster))
+
+            self.assertEqual(200, second.curl("PUT", path, saved.body).status)
+            set_policy(second, "Order", "STRICT", cluster)
+            self.assertEqual("SNAPSHOT_OLDER", second.curl("PUT", path, saved.body).reason)
+            self.assertEqual(200, second.curl("PUT", path + "?force=true", saved.body).status)
+
+        self.expect_all(second)
+
     def test_from_sqlite_to_redis_and_back(self):
         first, second, third = self.over_sqlite(), self.over_redis(), self.over_sqlite("other")
         self.fill(first)

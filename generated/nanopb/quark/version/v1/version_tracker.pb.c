@@ -201,7 +201,7 @@ PB_BIND(quark_version_v1_GetSnapshotRequest, quark_version_v1_GetSnapshotRequest
 PB_BIND(quark_version_v1_GetSnapshotResponse, quark_version_v1_GetSnapshotResponse, AUTO)
 
 
-PB_BIND(quark_version_v1_RestoreSnapshotRequest, quark_version_v1_RestoreSnapshotRequest, AUTO)
+PB_BIND(quark_version_v1_RestoreSnapshotRequest, quark_version_v1_RestoreSnapshotRequest, 2)
 
 
 PB_BIND(quark_version_v1_RestoreSnapshotResponse, quark_version_v1_RestoreSnapshotResponse, AUTO)

@@ -672,6 +672,9 @@ static const struct json_field quark_version_v1_restore_snapshot_request_fields[
     {"snapshot", ",\"snapshot\":", &quark_version_v1_snapshot_json_type, NULL},
     {"force", ",\"force\":", NULL, NULL},
     {"dryRun", ",\"dryRun\":", NULL, NULL},
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"who", ",\"who\":", NULL, NULL},
     {"why", ",\"why\":", NULL, NULL},
 };

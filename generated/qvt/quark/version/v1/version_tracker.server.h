@@ -172,7 +172,7 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*list_audit_entries)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListAuditEntriesRequest *request);
     /* Delivers every change, in order and without a gap. The first request says what to deliver, and from which position
      * on. Later requests acknowledge positions and report counts. Over HTTP, a watch only listens: it sends Server-Sent
-     * Events or newline-delimited JSON. */
+     * Events or newline-delimited JSON. Only a watch over gRPC counts acknowledgements, finds and reports of silent silos. */
     quark_version_v1_version_tracker_watch_handler watch;
 } quark_version_v1_version_tracker_handlers;
 
