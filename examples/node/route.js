@@ -5,11 +5,13 @@
 const { setTimeout: sleep } = require('timers/promises');
 const xxhash = require('xxhash-wasm');
 
+const LEASE_MS = 15000; // the default lease: each running silo registers again within this time
+
 /** @typedef {{siloId: string, address: string, port: number}} Silo */
-/** @typedef {{digest: string, silos: Silo[], slots: {silos: number[]}[]}} Routes */
+/** @typedef {{position: {storeId?: string}, digest: string, silos: Silo[], slots: {silos: number[]}[]}} Routes */
 
 /**
- * Waits until the routes have another digest, for at most 30 s.
+ * Waits until the routes have another digest, for at most 30 s. With an empty digest, it returns at once.
  * @param {string} url
  * @param {string} digest
  * @returns {Promise<Routes>}
@@ -19,7 +21,17 @@ async function nextRoutes(url, digest) {
   if (!answer.ok) {
     throw new Error(await answer.text());
   }
-  return answer.json();
+  return JSON.parse(await answer.text());
+}
+
+/**
+ * Whether the tracker has lost its data between two answers, so that running silos may be missing.
+ * @param {Routes | undefined} before
+ * @param {Routes} after
+ * @returns {boolean}
+ */
+function hasLostSilos(before, after) {
+  return before !== undefined && before.silos.length > 0 && before.position.storeId !== after.position.storeId;
 }
 
 /** @returns {Promise<void>} */
@@ -34,16 +46,25 @@ async function main() {
     return index === undefined ? 'none' : routes.silos[index].siloId;
   };
 
-  for (let digest = ''; ; ) {
+  let lastAnswer;
+  let knownDigest = '';
+  let printedDigest = '';
+  for (;;) {
     try {
-      const routes = await nextRoutes(url, digest);
-      if (routes.digest !== digest) {
-        digest = routes.digest;
+      const routes = await nextRoutes(url, knownDigest);
+      knownDigest = routes.digest;
+      if (hasLostSilos(lastAnswer, routes)) {
+        await sleep(LEASE_MS); // go on with the routes that you have
+        knownDigest = '';
+      } else if (routes.digest !== printedDigest) {
+        printedDigest = routes.digest;
         console.log(actorIds.map((id) => `${id}=${siloOf(routes, id)}`).join(' '));
       }
+      lastAnswer = routes;
     } catch (error) {
       console.error(String(error)); // go on with the routes that you have
       await sleep(1000);
+      knownDigest = ''; // so that we learn at once whether the tracker still has its data
     }
   }
 }

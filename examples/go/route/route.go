@@ -16,9 +16,13 @@ import (
 	"github.com/cespare/xxhash"
 )
 
+// The default lease: each running silo registers again within this time.
+const lease = 15 * time.Second
+
 type routes struct {
-	Digest string
-	Silos  []struct {
+	Position struct{ StoreID string }
+	Digest   string
+	Silos    []struct {
 		SiloID  string
 		Address string
 		Port    int
@@ -34,7 +38,7 @@ func (r *routes) siloOf(actorType, actorID string) string {
 	return r.Silos[indexes[0]].SiloID
 }
 
-// nextRoutes waits until the routes have another digest, for at most 30 s.
+// nextRoutes waits until the routes have another digest, for at most 30 s. With an empty digest, it returns at once.
 func nextRoutes(tracker, actorType, digest string) (*routes, error) {
 	client := http.Client{Timeout: 40 * time.Second}
 	answer, err := client.Get(tracker + "/v1/actor-types/" + url.PathEscape(actorType) + "/routes?caller=example&knownDigest=" + digest)
@@ -49,23 +53,39 @@ func nextRoutes(tracker, actorType, digest string) (*routes, error) {
 	return next, json.NewDecoder(answer.Body).Decode(next)
 }
 
+// hasLostSilos says whether the tracker has lost its data between two answers, so that running silos may be missing.
+func hasLostSilos(before, after *routes) bool {
+	return len(before.Silos) > 0 && before.Position.StoreID != after.Position.StoreID
+}
+
 func main() {
 	if len(os.Args) < 4 {
 		log.Fatal("usage: route TRACKER-URL ACTOR-TYPE ACTOR-ID...")
 	}
-	tracker, actorType, digest := os.Args[1], os.Args[2], ""
+	tracker, actorType := os.Args[1], os.Args[2]
+
+	lastAnswer, knownDigest, printedDigest := &routes{}, "", ""
 	for {
-		next, err := nextRoutes(tracker, actorType, digest)
+		next, err := nextRoutes(tracker, actorType, knownDigest)
 		if err != nil {
 			log.Print(err) // go on with the routes that you have
 			time.Sleep(time.Second)
-		} else if next.Digest != digest {
-			digest = next.Digest
+			knownDigest = "" // so that we learn at once whether the tracker still has its data
+			continue
+		}
+
+		knownDigest = next.Digest
+		if hasLostSilos(lastAnswer, next) {
+			time.Sleep(lease) // go on with the routes that you have
+			knownDigest = ""
+		} else if next.Digest != printedDigest {
+			printedDigest = next.Digest
 			var places []string
 			for _, id := range os.Args[3:] {
 				places = append(places, id+"="+next.siloOf(actorType, id))
 			}
 			fmt.Println(strings.Join(places, " "))
 		}
+		lastAnswer = next
 	}
 }
