@@ -189,6 +189,39 @@ class Tasks(Reader):
         self.follow(read("start/curl.md"))
         self.assertIn("DEAD", self.succeed("qvtctl silo get invoices-1"))
 
+    def test_operate_with_curl(self):
+        page = read("tasks/curl.md")
+        self.follow(section(read("start/curl.md"), "1. Register a silo", "2. Find it"))
+        self.start_rollout()
+
+        self.follow(page)
+
+        self.assertRegex(self.succeed("qvtctl services orders"), NEW + " +REJECTED")
+        self.assertIn("10%", self.succeed("qvtctl rollout status InvoiceActor"))
+        self.assertIn("new disk", self.succeed("qvtctl audit"))
+
+    def test_a_policy_that_curl_has_changed_keeps_its_other_keys_and_follows_the_default(self):
+        def in_force():
+            return json.loads(self.succeed("api actor-types/OrderActor/policy"))["policy"]
+
+        page = read("tasks/curl.md")
+        self.start_silos(OLD, 3)
+        self.succeed("qvtctl policy update --mode patch --max-load 3")
+        self.succeed("qvtctl policy update OrderActor --selector latest --keep-current=false")
+        self.follow(page[: page.index("## Start a rollout")])
+
+        self.succeed("qvtctl policy update --mode major --max-load 5 --keep-current --no-older")
+        policy = in_force()
+        self.assertEqual((3, "SELECTOR_LATEST"), (policy["minReady"], policy["selector"]))
+        self.assertFalse(policy["rollout"].get("keepCurrent"))
+        self.assertEqual(("COMPATIBILITY_MODE_MAJOR", True, 5), (policy["mode"], policy["noOlder"], policy["rollout"]["maxLoad"]))
+
+        code, output = self.type("api policy -X PUT -d @change.json")
+        self.assertTrue(code != 0 and "ETAG_MISMATCH" in output, output)
+
+        self.succeed("change_policy OrderActor 'del(.minReady)' && change_policy '' '.minReady = 4'")
+        self.assertEqual((4, "COMPATIBILITY_MODE_MAJOR"), (in_force()["minReady"], in_force()["mode"]))
+
     def test_let_an_old_version_go(self):
         self.follow(read("start/old-version.md"))
         self.assertNotIn("critical", self.succeed("qvtctl status"))
