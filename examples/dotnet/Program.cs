@@ -43,7 +43,7 @@ try
     await lease.StartAsync();
 
     // Find each type that you call once at the start, so that no release stops its version.
-    // A caller calls the first silo of the route, and the next one if that refuses or is silent.
+    // A caller calls the first silo of the route. It tries the next one only if the call cannot have begun.
     var pick = new FindCompatibleSilosRequest
     {
         ActorType = "OrderActor",

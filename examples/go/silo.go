@@ -269,7 +269,7 @@ func (s *silo) keepLease(ctx context.Context) {
 	}
 }
 
-// pick prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent.
+// pick prints the route of an actor. A caller tries the next silo only if the call cannot have begun on the one before.
 func (s *silo) pick(actorID string) error {
 	request := &tracker.FindCompatibleSilosRequest{
 		ActorType: actorType, Version: version, ActorId: actorID, Pick: true, Caller: s.info.SiloId,

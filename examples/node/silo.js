@@ -194,7 +194,7 @@ function watch(position) {
   stream.write({ actor_types: [TYPE], resume_after: position });
 }
 
-// Prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent.
+// Prints the route of an actor. A caller tries the next silo only if the call cannot have begun on the one before.
 async function pick(actorId) {
   const request = { actor_type: TYPE, version: VERSION, actor_id: actorId, pick: true, caller: siloId };
   for (const found of (await call('FindCompatibleSilos', request)).silos ?? []) {

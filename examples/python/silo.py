@@ -226,7 +226,7 @@ class Silo:
             self.stopping.wait(PAUSE_S)
 
     def pick(self, actor_id):
-        """Prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent."""
+        """Prints the route of an actor. A caller tries the next silo only if the call cannot have begun."""
         request = tracker.FindCompatibleSilosRequest(
             actor_type=TYPE, version=VERSION, actor_id=actor_id, pick=True, caller=self.silo_id
         )

@@ -1,5 +1,6 @@
 """Prepares programs that use the stock gRPC libraries of Go and Node."""
 
+import fcntl
 import os
 import subprocess
 
@@ -44,6 +45,8 @@ def build_go(build, source, name):
 
 def install_node_modules():
     """Installs the packages of package-lock.json, if they are missing or older than it."""
-    installed = NODE_MODULES / ".package-lock.json"
-    if not installed.exists() or installed.stat().st_mtime < (NODE_PROJECT / "package-lock.json").stat().st_mtime:
-        run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", cwd=NODE_PROJECT)
+    installed, wanted = NODE_MODULES / ".package-lock.json", NODE_PROJECT / "package-lock.json"
+    with open(wanted) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may begin at once
+        if not installed.exists() or installed.stat().st_mtime < wanted.stat().st_mtime:
+            run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", cwd=NODE_PROJECT)

@@ -9,7 +9,7 @@
  * docs/actors/host.md says what the library does with signals, threads and stderr.
  *
  * After SIGTERM, the silo does not wait until the answers that callers have kept expire (cache_ttl_ms). If such callers
- * do not retry on another silo, drain the silo first.
+ * do not take a refused call to another silo, drain the silo first.
  *
  * A silo without homes stays ACTIVE until a tracker knows of its stop, because callers pick it until then. It waits at
  * most 3 s, and never more than half of deadline_ms.

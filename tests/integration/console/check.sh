@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Lints the console, its tests, the web programs and the manual's search, and checks the console's types against generated/openapi.json.
+# Lints the console, its tests, the web programs, the manual's search and the examples in Node.
+# Checks the types of the Node callers, and the console's types against generated/openapi.json.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 here=tests/integration/console
@@ -7,4 +8,5 @@ PATH=$PWD/$here/node_modules/.bin:$PATH
 
 openapi-typescript generated/openapi.json --output build/console/openapi.d.ts
 tsc --project $here
-eslint --config $here/eslint.config.js server/console $here tests/integration/web_programs tools/manual
+tsc --project $here/tsconfig.examples.json
+eslint --config $here/eslint.config.js server/console $here tests/integration/web_programs tools/manual examples/node

@@ -9,4 +9,5 @@ export default [
     rules: { eqeqeq: 'error', 'prefer-const': 'error', 'no-var': 'error', semi: 'error', 'max-len': ['error', 160] },
   },
   { files: ['tests/**'], languageOptions: { globals: globals.node } },
+  { files: ['examples/**'], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
 ];
