@@ -52,6 +52,21 @@ class Cluster(harness.TestCase):
         for silo_id in silo_ids:
             self.assertEqual(b"registered\n", self.silos[silo_id].stdout.readline())
 
+    def register(self, silo_id, status=200, missing_bytes=0):
+        """Registers a silo that sends no heartbeats, and gives each call the same answer."""
+        def serve():
+            while True:
+                with contextlib.suppress(ConnectionError), listener.accept()[0] as connection:
+                    connection.sendall(answer.encode())
+                    while connection.recv(4096):
+                        pass
+
+        answer = f"HTTP/1.1 {status} -\r\nContent-Length: {len(silo_id) + missing_bytes}\r\n\r\n{silo_id}"
+        listener = socket.create_server(("127.0.0.1", 0), backlog=1024)
+        threading.Thread(target=serve, daemon=True).start()
+        self.ctl("silo", "register", silo_id, "--address", f"127.0.0.1:{listener.getsockname()[1]}",
+                 "--type", "OrderActor=2.1.0", "--ttl", "10m")
+
     def start_caller(self, source=CALLER):
         self.output = Path(self.folder, "calls")
         with open(self.output, "w") as output:
@@ -107,6 +122,16 @@ class Faults(Cluster):
         self.assertEqual(losses, self.losses())
         self.expect_each_call_to_have_run_once_at_most()
 
+    def test_a_refused_call_goes_to_the_next_silo_and_a_half_answered_one_does_not(self):
+        self.start_tracker()
+        self.register("good")
+        self.register("refusing", status=421)
+        self.register("stuck", missing_bytes=1)
+        self.start_caller()
+
+        self.expect_answers_from("good")
+        self.assertEqual([UNANSWERED.format("stuck")], list(harness.until(self.losses)))
+
     def roll_out(self):
         self.start_silos("new", "new-1", "new-2", "new-3")
         self.wait_for_rollout("ROLLOUT_STATE_COMPLETED")
@@ -142,21 +167,6 @@ class Faults(Cluster):
 
 class LostStores(Cluster):
     """These silos never register again, so only the routes that the caller keeps still have them."""
-
-    def register(self, silo_id):
-        def serve():
-            with contextlib.suppress(OSError):
-                while True:
-                    with listener.accept()[0] as connection:
-                        connection.sendall(f"HTTP/1.1 200 OK\r\nContent-Length: {len(silo_id)}\r\n\r\n{silo_id}".encode())
-                        while connection.recv(4096):
-                            pass
-
-        listener = socket.create_server(("127.0.0.1", 0), backlog=1024)
-        self.addCleanup(listener.close)
-        threading.Thread(target=serve, daemon=True).start()
-        self.ctl("silo", "register", silo_id, "--address", f"127.0.0.1:{listener.getsockname()[1]}",
-                 "--type", "OrderActor=2.1.0", "--ttl", "10m")
 
     def expect_routes_to_be_kept_for_a_lease(self, lose_store):
         self.register("before")
