@@ -17,6 +17,7 @@ const [tracker, actorType, version] = process.argv.slice(2);
 const CALLER = 'checkout'; // the tracker tells operators this name when it keeps a version for you
 const LEASE_MS = 15000; // the default lease: each running silo registers again within this time
 const POLL_MS = 40000; // longer than the 30 s for which the tracker waits for a change
+const BEHIND_MAX = 5; // after so many refusals in a row, the store lacks our position, and no tracker will catch up
 const CONNECT_MS = 1000;
 const ANSWER_MS = 2000; // set this well above the time of your slowest call
 const AVOID_MS = 10000; // for a silo that has not answered
@@ -29,6 +30,7 @@ let routes;
 const keptRoutes = new Set();
 /** @type {Set<string>} The incarnations of the silos that have not answered lately. */
 const avoided = new Set();
+let behindRefusals = 0;
 const hasher = xxhash();
 
 // ---- the routes
@@ -58,15 +60,17 @@ async function nextRoutes(known) {
   });
   const url = `${tracker}/v1/actor-types/${encodeURIComponent(actorType)}/routes?${query}`;
   const answer = await fetch(url, { signal: AbortSignal.timeout(POLL_MS) });
-  const body = await answer.text();
+  const body = JSON.parse(await answer.text());
+  const reason = body.details?.[0]?.reason;
+  behindRefusals = reason === 'BEHIND' ? behindRefusals + 1 : 0;
 
   if (answer.ok) {
-    return JSON.parse(body);
+    return body;
   }
-  if (body.includes('"HISTORY_LOST"')) {
+  if (reason === 'HISTORY_LOST' || behindRefusals === BEHIND_MAX) {
     return undefined;
   }
-  throw new Error(body);
+  throw new Error(body.message);
 }
 
 /** @returns {Promise<never>} */

@@ -5,4 +5,4 @@ qvt_script_test(integration_node
 qvt_script_test(integration_node_caller
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_caller.py"
     LABELS integration slow)
-qvt_test_cost(integration_node_caller 200)
+qvt_test_cost(integration_node_caller 280)

@@ -170,7 +170,7 @@ class LostStores(Cluster):
 
     def expect_routes_to_be_kept_for_a_lease(self, lose_store):
         self.register("before")
-        for number in range(5):  # the old revision must be higher than any that the new store reaches
+        for number in range(9):  # the old revision must be higher than any that the new store reaches
             self.ctl("policy", "update", f"Type{number}", "--min-ready", "3")
         self.register("also-before")
         self.start_caller()
@@ -188,6 +188,18 @@ class LostStores(Cluster):
     def test_a_tracker_restarts_without_its_data(self):
         self.start_tracker()
         self.expect_routes_to_be_kept_for_a_lease(lambda: self.server.restart(crash=True, same_ports=True))
+
+    def test_redis_goes_back_to_a_backup_while_no_tracker_runs(self):
+        def lose_store():
+            self.server.kill()
+            redis.restart()
+            self.server.restart(same_ports=True)
+
+        redis = self.enterContext(RedisServer())
+        self.start_tracker(redis.url)
+        self.ctl("policy", "update", "--min-ready", "3")
+        redis.cli("SAVE")
+        self.expect_routes_to_be_kept_for_a_lease(lose_store)
 
     def test_redis_is_flushed_while_no_tracker_runs(self):
         def lose_store():
