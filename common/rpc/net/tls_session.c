@@ -93,11 +93,13 @@ static int set_side(struct tls_session *session)
         return gnutls_session_ticket_enable_server(session->gnutls, &credentials->ticket_key);
     }
 
-    /* RFC 6066 §3: addresses are not sent. */
-    if (is_address(session->host)) {
+    /* RFC 6066 §3: addresses are not sent, and a name is sent without a final dot. */
+    char name[TLS_HOST_MAX];
+    tls_drop_final_dot(name, session->host);
+    if (is_address(name)) {
         return 0;
     }
-    return gnutls_server_name_set(session->gnutls, GNUTLS_NAME_DNS, session->host, strlen(session->host));
+    return gnutls_server_name_set(session->gnutls, GNUTLS_NAME_DNS, name, strlen(name));
 }
 
 static int set_up(struct tls_session *session)

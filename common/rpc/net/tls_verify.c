@@ -157,15 +157,37 @@ static int refuse_absent(struct tls_session *session)
     return GNUTLS_E_CERTIFICATE_ERROR;
 }
 
-/* If the certificate is not for the host, returns the alias that it is for. Otherwise returns NULL. */
-static const char *find_alias(const struct tls_session *session, gnutls_x509_crt_t certificate)
+void tls_drop_final_dot(char out[TLS_HOST_MAX], const char *host)
 {
-    if (session->alias_count == 0 || gnutls_x509_crt_check_hostname(certificate, session->host) != 0) {
+    size_t len = strlen(host);
+    if (len > 1 && host[len - 1] == '.') {
+        len--;
+    }
+    (void)snprintf(out, TLS_HOST_MAX, "%.*s", (int)len, host);
+}
+
+/* GnuTLS compares a final dot too, so this tries the host with and without it. It writes the last try to `spelling`. */
+static bool is_for_host(gnutls_x509_crt_t certificate, const char *host, char spelling[TLS_HOST_MAX])
+{
+    (void)snprintf(spelling, TLS_HOST_MAX, "%s", host);
+    if (gnutls_x509_crt_check_hostname(certificate, spelling) != 0) {
+        return true;
+    }
+
+    tls_drop_final_dot(spelling, host);
+    return gnutls_x509_crt_check_hostname(certificate, spelling) != 0;
+}
+
+/* Writes the name that GnuTLS must verify. If the certificate is for an alias in place of the host, returns that alias.
+ * Otherwise returns NULL. */
+static const char *choose_name(const struct tls_session *session, gnutls_x509_crt_t certificate, char out[TLS_HOST_MAX])
+{
+    if (is_for_host(certificate, session->host, out)) {
         return NULL;
     }
 
     for (size_t i = 0; i < session->alias_count; i++) {
-        if (gnutls_x509_crt_check_hostname(certificate, session->aliases[i]) != 0) {
+        if (is_for_host(certificate, session->aliases[i], out)) {
             return session->aliases[i];
         }
     }
@@ -187,8 +209,10 @@ int tls_verify_peer(gnutls_session_t gnutls)
     }
 
     /* GnuTLS verifies only one name with the chain. */
-    session->used_alias = find_alias(session, certificate);
-    const char *name = session->used_alias != NULL ? session->used_alias : session->host;
+    char name[TLS_HOST_MAX] = "";
+    if (!is_server) {
+        session->used_alias = choose_name(session, certificate, name);
+    }
 
     unsigned verdict = 0;
     gnutls_typed_vdata_st data[2] = {

@@ -6,6 +6,9 @@
 
 #include "rpc/net/tls_session.h"
 
+/* Copies a host name. A final dot only tells the resolver to skip its search list, so the copy has none. */
+void tls_drop_final_dot(char out[TLS_HOST_MAX], const char *host);
+
 /* The verify callback of all credentials, for a session whose pointer is its struct tls_session. The library does not
  * call it when a session is resumed. 0, or GNUTLS_E_CERTIFICATE_ERROR with the session's failure and alert set. */
 int tls_verify_peer(gnutls_session_t gnutls);

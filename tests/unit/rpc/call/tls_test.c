@@ -310,6 +310,21 @@ static void a_server_name_replaces_the_host(void)
     world_stop(&world);
 }
 
+static void a_name_may_end_with_a_dot(void)
+{
+    struct world world;
+    world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
+    qvt_rpc_channel *channel = connect_with(&world, &world.authority, NULL, "qvt.test.");
+    expect_answer(&world, channel, "cn=");
+    qvt_rpc_channel_close_blocking(world.runtime, channel);
+
+    expect_failure(&world, connect_with(&world, &world.authority, NULL, "other.test."),
+                   "the server's certificate is not for \"other.test.\" (it is for localhost, qvt.test)");
+    expect_failure(&world, connect_with(&world, &world.authority, NULL, "."),
+                   "the server's certificate is not for \".\" (it is for localhost, qvt.test)");
+    world_stop(&world);
+}
+
 /* The text without the moment at its end. */
 static void expect_time_failure(struct world *world, const char *expected)
 {
@@ -609,7 +624,7 @@ SUITE_MAIN("rpc/call/tls", SUITE_CASE(a_call_goes_over_tls), SUITE_CASE(long_mes
            SUITE_CASE(a_required_certificate_may_not_be_left_out),
            SUITE_CASE(a_certificate_of_an_unknown_authority_is_refused),
            SUITE_CASE(a_certificate_for_another_name_is_refused), SUITE_CASE(a_server_name_replaces_the_host),
-           SUITE_CASE(a_certificate_outside_its_validity_period_is_refused),
+           SUITE_CASE(a_name_may_end_with_a_dot), SUITE_CASE(a_certificate_outside_its_validity_period_is_refused),
            SUITE_CASE(tls_on_only_one_side_is_reported), SUITE_CASE(new_credentials_do_not_affect_open_connections),
            SUITE_CASE(names_live_as_long_as_the_call), SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
            SUITE_CASE(silent_connection_does_not_hold_the_stop_up),

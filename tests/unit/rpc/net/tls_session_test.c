@@ -57,7 +57,7 @@ static void free_pem(qvt_slice pem)
 static void make_credentials(void)
 {
     static const struct certificate_facts authority_facts = {.common_name = "authority", .is_authority = 1};
-    static const struct certificate_facts server_facts = {.dns = {"localhost"}};
+    static const struct certificate_facts server_facts = {.dns = {"localhost", "dotted.test."}};
     static const struct certificate_facts client_facts = {.common_name = "client"};
     struct certificate_files authority;
     struct certificate_files files;
@@ -162,6 +162,37 @@ static void bytes_may_be_cut_anywhere(void)
         run(&pair);
         EXPECT_SLICE(buf_slice(&pair.server.plain), "question");
         EXPECT_SLICE(buf_slice(&pair.client.plain), "answer");
+        pair_stop(&pair);
+    }
+}
+
+static void a_final_dot_is_not_sent_and_the_certificate_may_lack_it(void)
+{
+    static const struct {
+        const char *host, *alias, *sent;
+    } rows[] = {
+        {"localhost.", NULL, "localhost"},
+        {"dotted.test.", NULL, "dotted.test"},
+        {"127.0.0.1", "localhost.", ""},
+    };
+
+    FOR_EACH_ROW(i, rows) {
+        struct pair pair = {.piece = 65536};
+        EXPECT_EQUAL_FATAL(tls_session_new(&pair.client.session, client_tls, TLS_HTTP2, rows[i].host), QVT_OK);
+        EXPECT_EQUAL_FATAL(tls_session_new(&pair.server.session, server_tls, TLS_HTTP2, NULL), QVT_OK);
+        if (rows[i].alias != NULL) {
+            tls_session_add_alias(pair.client.session, rows[i].alias);
+        }
+
+        run_handshake(&pair);
+        EXPECT_TEXT(pair.client.session->failure, "");
+        CU_ASSERT_TRUE(pair.client.session->open);
+
+        char sent[TLS_HOST_MAX] = "";
+        size_t len = sizeof(sent);
+        unsigned kind;
+        (void)gnutls_server_name_get(pair.server.session->gnutls, sent, &len, &kind, 0);
+        EXPECT_TEXT(sent, rows[i].sent);
         pair_stop(&pair);
     }
 }
@@ -279,6 +310,7 @@ int main(int argc, char **argv)
 {
     static const struct suite_case cases[] = {
         SUITE_CASE(bytes_may_be_cut_anywhere),
+        SUITE_CASE(a_final_dot_is_not_sent_and_the_certificate_may_lack_it),
         SUITE_CASE(long_texts_become_several_records),
         SUITE_CASE(peer_gets_the_last_bytes_and_then_the_close),
         SUITE_CASE(peers_without_a_common_protocol_report_it),
