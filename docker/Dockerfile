@@ -8,7 +8,7 @@ ENV DEBIAN_FRONTEND=noninteractive
 WORKDIR /source
 COPY tools/packaging/debian-packages.txt tools/packaging/packages.sh tools/packaging/
 RUN apt-get update \
-    && tools/packaging/packages.sh build | xargs apt-get install -y -q --no-install-recommends
+    && tools/packaging/packages.sh build | xargs apt-get install -y -q --no-install-recommends ca-certificates
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
     && cmake --build /build --target qvtd qvtctl hello_silo example_silo orders_silo orders_caller \
@@ -22,12 +22,12 @@ RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
     && strip -o /silo/usr/bin/orders_caller /build/bin/orders_caller \
     && strip -o /silo/usr/lib/libqvt.so.0 /build/lib/libqvt.so.0
 
-# What every image of qvt has: the libraries, a user without rights, no package lists.
+# What every image of qvt has: the libraries, the public certificate authorities, a user without rights, no package lists.
 FROM ${BASE} AS run
 ENV DEBIAN_FRONTEND=noninteractive
 COPY tools/packaging/debian-packages.txt tools/packaging/packages.sh /tmp/
 RUN apt-get update \
-    && /tmp/packages.sh run | xargs apt-get install -y -q --no-install-recommends \
+    && /tmp/packages.sh run | xargs apt-get install -y -q --no-install-recommends ca-certificates \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/* /tmp/debian-packages.txt /tmp/packages.sh \
     && useradd --system --uid 10070 --user-group --no-create-home --home-dir /var/lib/qvt --shell /usr/sbin/nologin qvt \
