@@ -100,7 +100,7 @@ static enum exit_code read_project(struct feed *feed, const struct json_value *l
 }
 
 /* Two hosts may have projects of the same name. Docker makes its network `none` once, with a random id that outlasts
- * reboots. If Docker refuses that list, the agent's own container stands for the host. */
+ * reboots. If Docker refuses that list, or has no such network, the agent's own container stands for the host. */
 static void read_host(struct feed *feed, const struct json_value *list)
 {
     const char *host = feed->own_id;
@@ -133,6 +133,18 @@ static bool lacks_shared_network(const struct json_value *entry, const struct js
     return first != NULL;
 }
 
+/* Docker writes the health into the text `Status`. Podman has it only in `Health`. */
+static bool lacks_health(const struct json_value *entry)
+{
+    const char *health = docker_text(docker_member(entry, "Health"), "Status");
+    if (strcmp(health, "starting") == 0 || strcmp(health, "unhealthy") == 0) {
+        return true;
+    }
+
+    const char *status = docker_text(entry, "Status");
+    return strstr(status, "(health: starting)") != NULL || strstr(status, "(unhealthy)") != NULL;
+}
+
 /* The container's own name is "/NAME". Links add names such as "/OTHER/ALIAS". */
 static const char *find_container_name(const struct json_value *entry)
 {
@@ -148,11 +160,11 @@ static void read_entry(struct feed *feed, const struct json_value *entry, const 
 {
     const struct json_value *labels = docker_member(entry, "Labels");
     const char *id = docker_text(entry, "Id");
-    const char *state = docker_text(entry, "State"), *status = docker_text(entry, "Status");
+    const char *state = docker_text(entry, "State");
     struct container_listing listing = {
         .is_running = strcmp(state, "running") == 0 || strcmp(state, "paused") == 0,
         .is_paused = strcmp(state, "paused") == 0,
-        .lacks_health = strstr(status, "(health: starting)") != NULL || strstr(status, "(unhealthy)") != NULL,
+        .lacks_health = lacks_health(entry),
         .runs_wrapper = strstr(docker_text(entry, "Command"), "qvtctl silo run") != NULL,
         .lacks_shared_network = lacks_shared_network(entry, own),
     };
@@ -247,7 +259,7 @@ static void ask_for_list(struct feed *feed, int64_t now_ms)
     char filters[FILTERS_SIZE];
     switch (feed->stage) {
     case FEED_SELF: snprintf(filters, sizeof filters, "{\"id\":[\"%s\"]}", feed->own_id); break;
-    case FEED_HOST: snprintf(filters, sizeof filters, "{\"type\":[\"builtin\"]}"); break;
+    case FEED_HOST: snprintf(filters, sizeof filters, "{\"name\":[\"none\"]}"); break;
     case FEED_PROJECT: snprintf(filters, sizeof filters, "{" PROJECT_FILTER "}", feed->project); break;
     }
 

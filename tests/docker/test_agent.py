@@ -11,6 +11,7 @@ import urllib.request
 from contextlib import contextmanager
 
 from imports import harness
+import podman_socket
 import side_by_side
 from project import TAG, UserProject, docker, inspect
 
@@ -53,9 +54,13 @@ class AgentCase(unittest.TestCase):
         self.project.write("agent.yaml", "services: {qvt-agent: {hostname: chosen}}")
         self.project.write("qvt.env", "QVT_APP=shop\nQVT_APP_PORT=8080\nQVT_PUBLISH=127.0.0.1:\n"
                            f"QVT_PROXY_FLAGS=--cookie visitor --pin\nQVT_AGENT_FLAGS={agent_flags}\n")
+        self.adapt_project()
         self.project.up()
         self.agent, self.proxy, self.tracker = (self.name(f"qvt-{part}-1") for part in ("agent", "proxy", "tracker"))
         self.find_ports()
+
+    def adapt_project(self):
+        """A subclass changes the project here, before it starts."""
 
     def name(self, container):
         return f"{self.project.name}-{container}"
@@ -208,6 +213,27 @@ class Health(AgentCase):
         self.assertNotIn("crashedAt", self.await_status(first, "JOINING"))
         docker("exec", first, "touch", "/tmp/crash", check=False)
         self.await_crash(first)
+
+
+class AnswersOfPodman(AgentCase):
+    def adapt_project(self):
+        path, variables = self.project.folder / "podman.sock", self.project.environment
+        self.enterContext(podman_socket.serve(path, variables["QVT_DOCKER_SOCKET"]))
+        variables["QVT_DOCKER_SOCKET"] = str(path)
+
+        # The socket belongs to the user who runs the test.
+        self.project.write("agent.yaml", f"services: {{qvt-agent: {{user: '{path.stat().st_uid}'}}}}")
+
+    def test_containers_register_and_follow_their_health(self):
+        self.start("  shop: {<<: *app, scale: 2, healthcheck: {test: [CMD, test, -e, /tmp/well], interval: 1s, retries: 1}}")
+        first, second = self.name("shop-1"), self.name("shop-2")
+        for container in first, second:
+            docker("exec", container, "touch", "/tmp/well")
+            self.wait(lambda: inspect(container)["State"]["Health"]["Status"] == "healthy", "Docker's check passes")
+            self.await_status(container, "ACTIVE")
+
+        docker("exec", first, "rm", "/tmp/well")
+        self.await_status(first, "JOINING")
 
 
 class Builds(AgentCase):
