@@ -493,3 +493,8 @@ char *document_text(const struct document_node *node, const char *keys)
     const struct document_node *found = document_find(node, keys);
     return command_or_empty(found != NULL && !found->is_null ? found->text : NULL);
 }
+
+bool document_has_text(const struct document_node *node, const char *keys, const char *text)
+{
+    return strcmp(document_text(node, keys), text) == 0;
+}

@@ -43,4 +43,7 @@ const struct document_node *document_first(const struct document_node *node, con
 /* Returns the text at these keys, or "" if it is missing or null. */
 char *document_text(const struct document_node *node, const char *keys);
 
+/* Whether document_text returns this text. */
+bool document_has_text(const struct document_node *node, const char *keys, const char *text);
+
 #endif

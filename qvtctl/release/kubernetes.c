@@ -54,11 +54,6 @@ static enum outcome list_replica_sets(const struct kubernetes *self, const struc
     return tool_read(&self->kubectl, WORDS("get", "replicasets", "-o", format), out);
 }
 
-static bool has_text(const struct document_node *node, const char *keys, const char *text)
-{
-    return strcmp(document_text(node, keys), text) == 0;
-}
-
 static void add_flag(struct shell_line *line, const char *flag, const char *value)
 {
     if (value == NULL) {
@@ -86,16 +81,18 @@ static const char *place_flags(const struct kubernetes *self, const char *namesp
  * first only scales the old pods. No pod counts as updated then. */
 static bool is_observed(const struct document_node *deployment)
 {
-    return has_text(deployment, "status observedGeneration", document_text(deployment, "metadata generation")) &&
-           !has_text(deployment, "status updatedReplicas", "");
+    return document_has_text(deployment, "status observedGeneration",
+                             document_text(deployment, "metadata generation")) &&
+           !document_has_text(deployment, "status updatedReplicas", "");
 }
 
 /* Whether all pods have the template and are available. Pods that are ending do not count. */
 static bool is_complete(const struct document_node *deployment)
 {
     const char *wanted = document_text(deployment, "spec replicas");
-    return has_text(deployment, "status replicas", wanted) && has_text(deployment, "status updatedReplicas", wanted) &&
-           has_text(deployment, "status availableReplicas", wanted);
+    return document_has_text(deployment, "status replicas", wanted) &&
+           document_has_text(deployment, "status updatedReplicas", wanted) &&
+           document_has_text(deployment, "status availableReplicas", wanted);
 }
 
 /* Gets the Deployment when the controller has seen its last change, which may be an autoscaler's. */
@@ -103,7 +100,7 @@ static enum outcome get_observed(const struct kubernetes *self, const struct doc
 {
     for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; rollout_waiter_sleep()) {
         OUTCOME_TRY(get_deployment(self, out));
-        if (has_text(*out, "spec paused", "true")) {
+        if (document_has_text(*out, "spec paused", "true")) {
             failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s%s`, and then `%s` again",
                            self->name, place_flags(self, document_text(*out, "metadata namespace")),
                            self->release.command);
@@ -126,7 +123,7 @@ static const struct document_node *find_variable(const struct document_node *con
                                                  const char *text)
 {
     const struct document_node *variable = document_first(container, "env");
-    while (variable != NULL && !has_text(variable, keys, text)) {
+    while (variable != NULL && !document_has_text(variable, keys, text)) {
         variable = variable->next;
     }
     return variable;
@@ -151,7 +148,7 @@ static enum outcome find_container(struct kubernetes *self, const struct documen
 static char *build_of_revision(const struct kubernetes *self, const struct document_node *sets, const char *revision)
 {
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
-        if (has_text(set, "owner", self->name) && has_text(set, "revision", revision)) {
+        if (document_has_text(set, "owner", self->name) && document_has_text(set, "revision", revision)) {
             return document_text(set, "build");
         }
     }
@@ -185,7 +182,7 @@ static enum outcome open_deployment(struct kubernetes *self, const struct docume
     tool_add_flag(&self->kubectl, "--context", self->context);
 
     OUTCOME_TRY(get_observed(self, out));
-    if (command_or_empty(self->namespace)[0] == '\0' && !has_text(*out, "metadata namespace", "")) {
+    if (command_or_empty(self->namespace)[0] == '\0' && !document_has_text(*out, "metadata namespace", "")) {
         self->namespace = document_text(*out, "metadata namespace");
         tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     }
@@ -219,7 +216,8 @@ static bool is_deployment_replaced(struct release *release)
         report_notice("warning: %s", failure.reason);
         return false;
     }
-    return !has_text(deployment, REVISION, self.revision) || !has_text(deployment, "metadata uid", self.uid);
+    return !document_has_text(deployment, REVISION, self.revision) ||
+           !document_has_text(deployment, "metadata uid", self.uid);
 }
 
 static void show_pod_log(struct release *release)
@@ -237,7 +235,7 @@ static void show_pod_log(struct release *release)
 static const struct document_node *find_current_set(const struct kubernetes *self, const struct document_node *sets)
 {
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
-        if (has_text(set, "owner", self->name) &&
+        if (document_has_text(set, "owner", self->name) &&
             release_find_build(&self->release, document_text(set, "build")).is_current) {
             return set;
         }
@@ -274,7 +272,7 @@ static enum outcome go_back_to(const struct kubernetes *self, const struct docum
         tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
 
     OUTCOME_TRY(get_observed(self, &deployment));
-    if (has_text(deployment, REVISION, self->revision)) {
+    if (document_has_text(deployment, REVISION, self->revision)) {
         return failure_add(self->kubectl.failure, OUTCOME_FAILED, "kubectl has not changed the Deployment");
     }
     return OUTCOME_OK;
@@ -286,11 +284,11 @@ static enum outcome try_undo(const struct kubernetes *self)
     const struct document_node *deployment, *sets;
     OUTCOME_TRY(list_replica_sets(self, &sets));
     OUTCOME_TRY(get_observed(self, &deployment));
-    if (!has_text(deployment, "metadata uid", self->uid)) {
+    if (!document_has_text(deployment, "metadata uid", self->uid)) {
         return failure_add(self->kubectl.failure, OUTCOME_REPLACED,
                            "kubectl now shows another Deployment of that name, which stays as it is");
     }
-    if (!has_text(deployment, REVISION, self->revision)) {
+    if (!document_has_text(deployment, REVISION, self->revision)) {
         return judge_new_revision(self, deployment);
     }
 
@@ -370,7 +368,7 @@ static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
         if (revision == NULL) {
             revision = document_text(deployment, REVISION);
         }
-        if (!has_text(deployment, REVISION, revision)) {
+        if (!document_has_text(deployment, REVISION, revision)) {
             return failure_add(self->kubectl.failure, OUTCOME_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }

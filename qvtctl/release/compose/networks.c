@@ -44,17 +44,13 @@ static enum outcome take_survey(const struct compose *self, struct survey *out)
     return OUTCOME_OK;
 }
 
-static bool has_text(const struct document_node *node, const char *key, const char *text)
-{
-    return strcmp(document_text(node, key), text) == 0;
-}
-
 /* Whether a container of the service runs on the network. NULL stands for any service of the project. */
 static bool is_in_use(const struct survey *survey, const char *network, const char *service)
 {
     for (const struct document_node *each = survey->containers; each != NULL; each = each->next) {
         for (const struct document_node *its = document_first(each, "networks"); its != NULL; its = its->next) {
-            if (has_text(its, "", network) && (service == NULL || has_text(each, "service", service))) {
+            if (document_has_text(its, "", network) &&
+                (service == NULL || document_has_text(each, "service", service))) {
                 return true;
             }
         }
@@ -173,7 +169,7 @@ static enum outcome check_settings(const struct compose *self, const char *json,
         return OUTCOME_OK;
     }
 
-    if (!has_text(existing, "project", document_text(self->file, "name"))) {
+    if (!document_has_text(existing, "project", document_text(self->file, "name"))) {
         failure_advise(failure, "give that network only its `name` and `external: true`, and release again");
         return failure_add(failure, OUTCOME_BAD_USAGE,
                            "the project %s has made the network %s with other settings, so Compose may replace it",
@@ -193,10 +189,11 @@ static enum outcome check_network(const struct compose *self, const struct surve
             continue;
         }
 
-        if (has_text(each, "name", name)) {
+        if (document_has_text(each, "name", name)) {
             return check_settings(self, json, wanted, each);
         }
-        if (has_text(each, "project", document_text(self->file, "name")) && has_text(each, "key", wanted->key)) {
+        if (document_has_text(each, "project", document_text(self->file, "name")) &&
+            document_has_text(each, "key", wanted->key)) {
             earlier_name = document_text(each, "name");
         }
     }
@@ -255,7 +252,7 @@ enum outcome networks_check_unchanged(const struct compose *self, const struct d
     OUTCOME_TRY(parse_networks(self, json, &networks));
 
     for (const struct document_node *each = document_first(networks, ""); each != NULL; each = each->next) {
-        if (!has_text(each, "external", "true")) {
+        if (!document_has_text(each, "external", "true")) {
             OUTCOME_TRY(check_network(self, &survey, json, each));
         }
     }
@@ -270,7 +267,7 @@ enum outcome networks_check_unchanged(const struct compose *self, const struct d
 static bool lists_id(const struct document_node *ids, const char *id)
 {
     for (const struct document_node *each = document_first(ids, ""); each != NULL; each = each->next) {
-        if (has_text(each, "", id)) {
+        if (document_has_text(each, "", id)) {
             return true;
         }
     }
