@@ -1,8 +1,11 @@
-/* A tool keeps qvtctl's terminal, so that it can ask for a password. What it starts in the background may outlive
- * qvtctl. */
+/* A tool gets qvtctl's input only if the user sees all its output. Otherwise it could wait for the answer to a hidden
+ * question, or take a line of the input for that answer. It can still ask for a password on /dev/tty, as ssh does.
+ *
+ * What a tool starts in the background may outlive qvtctl. */
 #define _GNU_SOURCE /* memfd_create */
 #include "qvtctl/release/tool.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -76,6 +79,31 @@ static bool ends_within(pid_t pid, int64_t ms, int *status)
     return true;
 }
 
+static bool empty_input(void)
+{
+    const int nothing = open("/dev/null", O_RDONLY);
+    if (nothing <= STDIN_FILENO) {
+        return nothing == STDIN_FILENO;
+    }
+    return dup2(nothing, STDIN_FILENO) == STDIN_FILENO && close(nothing) == 0;
+}
+
+/* Runs in the child process, and returns only if it fails. */
+static void become_tool(const struct tool *tool, FILE *out, FILE *errors)
+{
+    if (tool->is_detached) {
+        (void)setsid();
+    }
+    (void)signal(SIGPIPE, SIG_DFL);
+
+    (void)dup2(fileno(out), STDOUT_FILENO);
+    (void)dup2(fileno(errors), STDERR_FILENO);
+    const bool gets_input = out == stderr && errors == stderr && !tool->has_no_input;
+    if (gets_input || empty_input()) {
+        (void)execvp(tool->words[0], tool->words);
+    }
+}
+
 /* Returns the exit code, or TOO_LATE. */
 static int execute(struct tool tool, const char *const *words, FILE *out, FILE *errors)
 {
@@ -87,13 +115,7 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     (void)signal(SIGCHLD, SIG_DFL);
     const pid_t pid = fork();
     if (pid == 0) {
-        if (tool.is_detached) {
-            (void)setsid();
-        }
-        (void)signal(SIGPIPE, SIG_DFL);
-        (void)dup2(fileno(out), STDOUT_FILENO);
-        (void)dup2(fileno(errors), STDERR_FILENO);
-        (void)execvp(tool.words[0], tool.words);
+        become_tool(&tool, out, errors);
         _exit(CANNOT_RUN);
     }
     if (pid < 0) {
@@ -147,6 +169,25 @@ static qvt_slice read_end(struct arena *memory, FILE *file, size_t size)
     return qvt_slice_make(bytes, fread(bytes, 1, size, file));
 }
 
+static void print_last_lines(qvt_slice log)
+{
+    const char *text = (const char *)log.data, *end = text + log.len, *line = end;
+    for (long left = strtol(LOG_LINES, NULL, 10); line > text && left > 0;) {
+        line--;
+        if (line > text && line[-1] == '\n') {
+            left--;
+        }
+    }
+
+    while (line < end) {
+        const char *next = memchr(line, '\n', (size_t)(end - line));
+        fputs("  | ", stderr);
+        output_escaped(stderr, qvt_slice_make(line, (size_t)((next != NULL ? next : end) - line)));
+        fputc('\n', stderr);
+        line = next != NULL ? next + 1 : end;
+    }
+}
+
 enum outcome tool_read(const struct tool *tool, const char *const *words, const struct document_node **out)
 {
     struct document_node *documents = NULL;
@@ -165,10 +206,13 @@ enum outcome tool_read(const struct tool *tool, const char *const *words, const 
     return outcome;
 }
 
-qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words)
+static qvt_slice read_output(const struct tool *tool, const char *const *words, bool shows_errors)
 {
     FILE *out = new_file(), *errors = new_file();
     const int code = execute(*tool, words, out, errors);
+    if (code != 0 && shows_errors) {
+        print_last_lines(read_end(tool->memory, errors, LOG_BYTES));
+    }
 
     qvt_slice bytes = qvt_slice_text("");
     const off_t size = lseek(fileno(out), 0, SEEK_END);
@@ -181,9 +225,14 @@ qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words)
     return bytes;
 }
 
+qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words)
+{
+    return read_output(tool, words, true);
+}
+
 char *tool_read_line(const struct tool *tool, const char *const *words)
 {
-    char *line = request_copy_text(tool->memory, (const char *)tool_read_bytes(tool, words).data);
+    char *line = request_copy_text(tool->memory, (const char *)read_output(tool, words, false).data);
     line[strcspn(line, "\n")] = '\0';
     return line[0] != '\0' ? line : NULL;
 }
@@ -194,25 +243,6 @@ bool tool_succeeds(const struct tool *tool, const char *const *words)
     const int code = execute(*tool, words, file, file);
     (void)fclose(file);
     return code == 0;
-}
-
-static void print_last_lines(qvt_slice log)
-{
-    const char *text = (const char *)log.data, *end = text + log.len, *line = end;
-    for (long left = strtol(LOG_LINES, NULL, 10); line > text && left > 0;) {
-        line--;
-        if (line > text && line[-1] == '\n') {
-            left--;
-        }
-    }
-
-    while (line < end) {
-        const char *next = memchr(line, '\n', (size_t)(end - line));
-        fputs("  | ", stderr);
-        output_escaped(stderr, qvt_slice_make(line, (size_t)((next != NULL ? next : end) - line)));
-        fputc('\n', stderr);
-        line = next != NULL ? next + 1 : end;
-    }
 }
 
 enum outcome tool_run_quietly(const struct tool *tool, const char *const *words)

@@ -1,4 +1,7 @@
-/* Runs one of the user's programs, such as docker or kubectl, and waits for its end. */
+/* Runs one of the user's programs, such as docker or kubectl, and waits for its end.
+ *
+ * Only tool_run passes qvtctl's input on. The other functions hide some output, so they give the tool an empty
+ * input. */
 #ifndef QVT_QVTCTL_RELEASE_TOOL_H
 #define QVT_QVTCTL_RELEASE_TOOL_H
 
@@ -16,6 +19,7 @@ struct tool {
     int64_t timeout_ms;       /* the limit for each run */
     const char *timeout_name; /* what errors call that limit */
     bool is_detached;         /* the tool has no terminal, so Ctrl-C does not reach it */
+    bool has_no_input;        /* tool_run gives it an empty input too, so nobody can answer its questions */
     char **words;             /* the command line of each run begins with these words */
     size_t count;
 };
@@ -40,14 +44,15 @@ enum outcome tool_read(const struct tool *tool, const char *const *words, const 
 /* Like tool_run, but shows the output only if the tool fails. */
 enum outcome tool_run_quietly(const struct tool *tool, const char *const *words);
 
-/* Returns the first line of the tool's stdout, and prints nothing. NULL: the tool has failed, or the line is empty. */
+/* Returns the first line of the tool's stdout. NULL: the tool has failed, or the line is empty. It prints nothing, so
+ * use it only if a failure is a normal answer, such as that an image is missing. */
 char *tool_read_line(const struct tool *tool, const char *const *words);
 
-/* Returns all of the tool's stdout with a NUL behind it, and prints nothing. The slice is empty if the tool has failed,
- * or has printed more than 8 MiB. */
+/* Returns all of the tool's stdout with a NUL behind it. Shows its stderr only if it fails. The slice is empty if the
+ * tool has failed, or has printed more than 8 MiB. */
 qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words);
 
-/* Runs the tool, and prints nothing. */
+/* Runs the tool. It prints nothing, so use it only if a failure is a normal answer. */
 bool tool_succeeds(const struct tool *tool, const char *const *words);
 
 /* Runs the tool, and prints the last LOG_LINES of its output on stderr, as the log of `owner`. */

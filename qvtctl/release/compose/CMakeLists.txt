@@ -6,6 +6,7 @@ target_sources(qvtctl_parts PRIVATE
     contents.c
     dependencies.c
     file.c
+    named_volumes.c
     networks.c
     platform.c
     start.c

@@ -142,7 +142,8 @@ size_t containers_count(const struct containers *all, const char *build);
 size_t containers_count_running(const struct containers *all, const char *build);
 
 /* Makes `compose up` for `count` containers of this service alone, or for the file's number if that is 0. The caller
- * passes further flags, and the service's name. Each `up` comes from here, because this refuses a changed network. */
+ * passes further flags, and the service's name. Each `up` must come from here, because this refuses a changed network,
+ * and keeps Compose from recreating a volume. */
 enum outcome containers_prepare_up(const struct compose *self, const struct document_node *service, size_t count,
                                    struct tool *out);
 
@@ -193,13 +194,18 @@ enum outcome workers_prepare(struct compose *self);
 /* Lets Compose replace those of these workers that still run and have changed. */
 enum outcome workers_update(struct compose *self);
 
-/* ---- volumes.c ---- */
+/* ---- volumes.c: anonymous volumes ---- */
 
 /* Fails if the sample has an anonymous volume that --empty-volume does not name, and prints how to keep its data. */
 enum outcome volumes_refuse_anonymous(const struct compose *self, const struct container *sample);
 
 /* Names each anonymous volume of the earlier containers that the new container does not have. */
 void volumes_warn_of_left(const struct compose *self, const struct container *successor);
+
+/* ---- named_volumes.c ---- */
+
+/* Names each existing volume whose settings or name the file has changed. Fails only if Docker does. */
+enum outcome named_volumes_warn_of_changes(const struct compose *self);
 
 /* ---- contents.c ---- */
 

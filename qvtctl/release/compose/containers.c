@@ -138,6 +138,9 @@ enum outcome containers_prepare_up(const struct compose *self, const struct docu
         tool_add_flag(out, "--scale", scale);
     }
 
+    /* If the file has changed a volume, Compose asks whether to delete it. It takes an empty input for a no. */
+    out->has_no_input = true;
+
     /* Somebody may have edited the file during a build, a migration or the rollout. */
     return networks_check_unchanged(self, service);
 }
@@ -202,7 +205,10 @@ static void add_variable(const struct compose *self, struct tool *exec, const st
 
 static bool run_hook(const struct compose *self, const struct document_node *hook, const struct container *container)
 {
+    struct failure ignored = {.reason = ""};
     struct tool exec = tool_extend(&self->docker, WORDS("exec"));
+    exec.failure = &ignored;
+
     tool_add_flag(&exec, "--user", document_text(hook, "user"));
     tool_add_flag(&exec, "--workdir", document_text(hook, "working_dir"));
     if (strcmp(document_text(hook, "privileged"), "true") == 0) {
@@ -216,7 +222,7 @@ static bool run_hook(const struct compose *self, const struct document_node *hoo
     for (const struct document_node *word = document_first(hook, "command"); word != NULL; word = word->next) {
         tool_add(&exec, WORDS(file_unescape(self, document_text(word, ""))));
     }
-    return tool_succeeds(&exec, WORDS(NULL));
+    return tool_run_quietly(&exec, WORDS(NULL)) == OUTCOME_OK;
 }
 
 /* Docker does not know these hooks. A failure is only a warning, because a broken build must still stop. */

@@ -56,6 +56,7 @@ static enum outcome prepare_service(struct release *release)
         OUTCOME_TRY(agent_check_running(self));
     }
 
+    OUTCOME_TRY(named_volumes_warn_of_changes(self));
     OUTCOME_TRY(containers_list(self, self->service, &self->before));
     release->build = self->build;
     return build_identify(self);
