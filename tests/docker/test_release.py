@@ -34,6 +34,8 @@ class Agent(WithAgent):
         for setting, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes a port"),
                                ("network_mode: bridge", "network_mode"), ("network_mode: 'service:db'", "another container's"),
                                ("networks: {back: {ipv4_address: 10.9.9.9}}", "ipv4_address"),
+                               ("mac_address: '02:00:00:00:00:01'", "has a mac_address"),
+                               ("networks: {default: {mac_address: '02:00:00:00:00:01'}}", "has a mac_address"),
                                ("pre_start: [{command: /app migrate}]", "pre_start"),
                                ("networks: [back]", "shares no network with qvt-agent")):
             self.project.write("more.yaml", f"services: {{shop: {{{setting}}}}}\nnetworks: {{back: }}\n")

@@ -9,6 +9,7 @@ target_sources(qvtctl_parts PRIVATE
     named_volumes.c
     networks.c
     platform.c
+    profiles.c
     start.c
     volumes.c
     workers.c)

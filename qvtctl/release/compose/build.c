@@ -151,6 +151,27 @@ static void name_without_agent(struct compose *self)
     file_set_build(self->build);
 }
 
+/* Compose's hash includes the variables of providers. If these change at each run, no container gets the sample's
+ * build. */
+static enum outcome check_providers(const struct compose *self)
+{
+    struct tool providers = {.memory = self->release.memory};
+    OUTCOME_TRY(dependencies_add_providers(self, self->service, &providers));
+    if (providers.count == 0) {
+        return OUTCOME_OK;
+    }
+
+    struct container second;
+    OUTCOME_TRY(containers_take_sample(self, &second));
+    if (strcmp(second.build, self->build) == 0) {
+        return OUTCOME_OK;
+    }
+    return failure_add(self->release.failure, OUTCOME_BAD_USAGE,
+                       "service %s depends on a provider whose variables change at each run, so the agent would take "
+                       "each container for another build; use `qvtctl silo run` in place of the agent",
+                       self->service->key);
+}
+
 enum outcome build_identify(struct compose *self)
 {
     OUTCOME_TRY(find_image(self));
@@ -162,7 +183,8 @@ enum outcome build_identify(struct compose *self)
     struct container sample;
     OUTCOME_TRY(containers_take_sample(self, &sample));
     (void)snprintf(self->build, sizeof self->build, "%s", sample.build);
-    return volumes_refuse_anonymous(self, &sample);
+    OUTCOME_TRY(volumes_refuse_anonymous(self, &sample));
+    return check_providers(self);
 }
 
 enum outcome build_check_unchanged(const struct compose *self)

@@ -40,7 +40,7 @@ struct compose {
     char *project;
 
     struct tool docker;
-    struct tool compose;       /* has all profiles */
+    struct tool compose;       /* has all profiles that Compose can load */
     struct tool plain_compose; /* has only the profiles that the user has chosen */
     const struct document_node *file;
     const struct document_node *service;
@@ -107,6 +107,11 @@ size_t file_read_scale(const struct document_node *service, size_t otherwise);
 /* Returns a copy with $ for each $$, which is how Compose prints that sign. */
 char *file_unescape(const struct compose *self, const char *text);
 
+/* ---- profiles.c ---- */
+
+/* Sets `compose` from `plain_compose`. Names each profile that it leaves out. */
+enum outcome profiles_choose(struct compose *self);
+
 /* ---- build.c: images, and the name of the build ---- */
 
 /* Sets `image_id` and `build`. It may pull or build the image. With the agent, it refuses anonymous volumes. */
@@ -165,6 +170,11 @@ bool start_watch_containers(struct release *release, struct start_watch *watch);
 
 /* Runs the service's migrations if the build is untried, starts its stopped dependencies, and waits for both. */
 enum outcome dependencies_meet(struct compose *self, const struct document_node *service);
+
+/* Adds to `up` the names of the providers that the service depends on. Compose then runs them, and gives their
+ * variables to the service's new containers. */
+enum outcome dependencies_add_providers(const struct compose *self, const struct document_node *service,
+                                        struct tool *up);
 
 /* Whether dependencies_meet has found the service among the dependencies. */
 bool dependencies_include(const struct compose *self, const struct document_node *service);

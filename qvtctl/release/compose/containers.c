@@ -137,6 +137,7 @@ enum outcome containers_prepare_up(const struct compose *self, const struct docu
         (void)snprintf(scale, sizeof scale, "%s=%zu", service->key, count);
         tool_add_flag(out, "--scale", scale);
     }
+    OUTCOME_TRY(dependencies_add_providers(self, service, out));
 
     /* If the file has changed a volume, Compose asks whether to delete it. It takes an empty input for a no. */
     out->has_no_input = true;

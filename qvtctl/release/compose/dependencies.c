@@ -1,6 +1,9 @@
 /* Follows `depends_on`, the deepest dependency first. Compose would do that too, but it would recreate a running
  * database whose settings have changed, and run the old migration in a revert. So each service starts with --no-deps.
  *
+ * A provider is a program that Compose runs in place of a container. Its variables reach only the containers of the
+ * same `up`, so each `up` of a service names the service's providers too.
+ *
  * A migration that outlasts the wait keeps running, because half a migration may be worse than a late one. */
 #include <string.h>
 
@@ -37,6 +40,16 @@ static enum condition read_condition(const struct document_node *rule)
         return HEALTHY;
     }
     return STARTED;
+}
+
+static bool is_optional(const struct document_node *rule)
+{
+    return document_has_text(rule, "required", "false");
+}
+
+static bool is_provider(const struct document_node *service)
+{
+    return document_find(service, "provider") != NULL;
 }
 
 bool dependencies_is_migration(const struct compose *self, const struct document_node *service)
@@ -239,6 +252,9 @@ static enum outcome meet_dependency(struct compose *self, const struct document_
     if (!file_is_guarded(self, service)) {
         OUTCOME_TRY(dependencies_meet(self, service));
     }
+    if (is_provider(service)) {
+        return OUTCOME_OK;
+    }
 
     struct containers all;
     OUTCOME_TRY(containers_list(self, service, &all));
@@ -292,9 +308,8 @@ static enum outcome follow_rule(struct compose *self, const struct document_node
         return OUTCOME_OK;
     }
 
-    const bool is_optional = strcmp(document_text(rule, "required"), "false") == 0;
     bool is_enabled = true;
-    if (is_optional) {
+    if (is_optional(rule)) {
         OUTCOME_TRY(check_enabled(self, service, &is_enabled));
     }
     if (!is_enabled) {
@@ -305,9 +320,9 @@ static enum outcome follow_rule(struct compose *self, const struct document_node
 
     /* A revert goes on too, because the build that it leaves may be what harms the dependency. */
     const enum outcome outcome = meet_dependency(self, service, read_condition(rule));
-    if (outcome != OUTCOME_OK && (is_optional || !self->is_untried)) {
+    if (outcome != OUTCOME_OK && (is_optional(rule) || !self->is_untried)) {
         report_notice("warning: %s; the release goes on, because %s", self->release.failure->reason,
-                      is_optional ? "the file has `required: false`" : "the build is proven");
+                      is_optional(rule) ? "the file has `required: false`" : "the build is proven");
         *self->release.failure = (struct failure){.reason = ""};
         return OUTCOME_OK;
     }
@@ -326,5 +341,23 @@ enum outcome dependencies_meet(struct compose *self, const struct document_node 
         OUTCOME_TRY(follow_rule(self, rule));
     }
     dependency->is_walked = true;
+    return OUTCOME_OK;
+}
+
+enum outcome dependencies_add_providers(const struct compose *self, const struct document_node *service,
+                                        struct tool *up)
+{
+    for (const struct document_node *rule = document_first(service, "depends_on"); rule != NULL; rule = rule->next) {
+        const struct document_node *other = find_service_of_rule(self, rule);
+        bool is_needed = is_provider(other);
+        if (is_needed && is_optional(rule)) {
+            OUTCOME_TRY(check_enabled(self, other, &is_needed));
+        }
+
+        if (is_needed) {
+            tool_add(up, WORDS(other->key));
+            OUTCOME_TRY(dependencies_add_providers(self, other, up));
+        }
+    }
     return OUTCOME_OK;
 }

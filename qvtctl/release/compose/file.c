@@ -113,14 +113,15 @@ static bool has_fixed_port(const struct document_node *service)
     return false;
 }
 
-static bool has_fixed_address(const struct document_node *service)
+/* Whether the service has an address of this kind, for itself or on one of its networks. */
+static bool has_fixed_address(const struct document_node *service, const char *key)
 {
     for (const struct document_node *each = document_first(service, "networks"); each != NULL; each = each->next) {
-        if (document_find(each, "ipv4_address") != NULL || document_find(each, "ipv6_address") != NULL) {
+        if (document_text(each, key)[0] != '\0') {
             return true;
         }
     }
-    return false;
+    return document_text(service, key)[0] != '\0';
 }
 
 /* Says why two builds of the service cannot run side by side. NULL: they can. */
@@ -137,8 +138,11 @@ static const char *find_fault(const struct compose *self)
         return "publishes a port, which two containers cannot share; let the proxy publish it, or call the silos "
                "from a container on their network";
     }
-    if (has_fixed_address(service)) {
+    if (has_fixed_address(service, "ipv4_address") || has_fixed_address(service, "ipv6_address")) {
         return "has an ipv4_address or ipv6_address, which two containers cannot share; give it to the proxy";
+    }
+    if (has_fixed_address(service, "mac_address")) {
+        return "has a mac_address, which two containers cannot share; remove it, or give it to the proxy";
     }
 
     const char *mode = document_text(service, "network_mode");
@@ -294,8 +298,9 @@ void file_set_build(const char *build)
     }
 }
 
-/* The settings go into the build's hash, so QVT_BUILD has a fixed value while Compose prints them. */
-enum outcome file_read(const struct compose *self, const struct document_node **out)
+/* The settings go into the build's hash, so QVT_BUILD has a fixed value while Compose reads them. Returns its earlier
+ * value, or NULL. */
+static const char *set_fixed_build(const struct compose *self)
 {
     const char *before = getenv("QVT_BUILD");
     if (before != NULL) {
@@ -303,6 +308,12 @@ enum outcome file_read(const struct compose *self, const struct document_node **
     }
 
     file_set_build(NO_BUILD_YET);
+    return before;
+}
+
+enum outcome file_read(const struct compose *self, const struct document_node **out)
+{
+    const char *before = set_fixed_build(self);
     const enum outcome outcome = tool_read(&self->compose, WORDS("config"), out);
     file_set_build(before);
     return outcome;
@@ -317,7 +328,7 @@ static void turn_off_provenance(void)
     }
 }
 
-static void choose_tools(struct compose *self)
+static enum outcome choose_tools(struct compose *self)
 {
     self->docker = release_tool(&self->release, "docker");
     tool_add(&self->docker, WORDS("docker"));
@@ -338,7 +349,10 @@ static void choose_tools(struct compose *self)
         tool_add_flag(plain, "--env-file", self->env_files.items[i]);
     }
 
-    self->compose = tool_extend(plain, WORDS("--profile", "*"));
+    const char *before = set_fixed_build(self);
+    const enum outcome outcome = profiles_choose(self);
+    file_set_build(before);
+    return outcome;
 }
 
 /* Early versions of Compose 2 count depends_on in a container's hash, but leave it out with --no-deps. */
@@ -359,7 +373,7 @@ static void warn_of_early_compose(const struct compose *self)
 enum outcome file_open(struct compose *self)
 {
     const char *name = self->release.invocation->argument;
-    choose_tools(self);
+    OUTCOME_TRY(choose_tools(self));
     turn_off_provenance();
     OUTCOME_TRY(file_read(self, &self->file));
 
