@@ -20,6 +20,7 @@
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
+#define HELM_RELEASE "metadata annotations meta.helm.sh/release-name"
 
 enum {
     QUICK_CALL_MS = 30000,   /* a kubectl that hangs must not block the next try */
@@ -202,6 +203,7 @@ static enum outcome prepare_deployment(struct release *release)
 
     const struct document_node *deployment;
     OUTCOME_TRY(open_deployment(self, &deployment));
+    self->is_from_helm = document_find(deployment, HELM_RELEASE) != NULL;
     OUTCOME_TRY(find_container(self, deployment));
     return find_build(self, deployment);
 }
@@ -403,6 +405,12 @@ static enum outcome undo_when_unneeded(struct kubernetes *self)
         }
         rollout_waiter_sleep();
         OUTCOME_TRY(release_poll(release));
+    }
+
+    /* Helm 4 applies on the server, where kubectl owns each field that its undo has changed. */
+    if (self->is_from_helm) {
+        report_notice("warning: Helm 4 refuses to change the fields that an undo has restored, so add "
+                      "--force-conflicts to each later `helm upgrade`");
     }
 
     OUTCOME_TRY(undo_rollout(self));

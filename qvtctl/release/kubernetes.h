@@ -12,6 +12,7 @@ struct kubernetes {
     const char *container; /* the container that runs the silo */
     const char *revision;  /* the Deployment's revision that has the release's build */
     const char *uid;       /* tells the Deployment from one of the same name in another cluster */
+    bool is_from_helm;
     struct tool kubectl;
 };
 

@@ -209,6 +209,35 @@ class OneExtraPodWithShortAbsences(ShortAbsences, LongCase):
     pass
 
 
+class HelmWithRelease(Helm, LongCase):
+    keeps_current = True
+    replicas = 2
+
+    def upgrade(self, tag, code=0, flag=""):
+        self.write_chart(tag)
+        return self.shell(f"helm upgrade --install orders ./chart {flag}", code)
+
+    def test_helm_deploys_the_fix_with_the_flag_that_the_release_has_printed(self):
+        self.set_steps(LONG)
+        self.upgrade(OLD)
+        self.assertNotIn("Helm", self.shell(RELEASE))
+
+        self.upgrade(BROKEN)
+        flag = re.search(r"add (\S+) to each later `helm upgrade`", self.shell(RELEASE, 21))[1]
+        self.assertEqual(flag, command("--force-conflicts"))
+        self.expect_all(OLD)
+
+        # A revert changes no field, so kubectl still owns the image afterwards.
+        self.assertIn("conflict", self.upgrade(NEW, 1))
+        self.upgrade(OLD, flag=flag)
+        self.assertIn("conflict", self.upgrade(NEW, 1))
+
+        self.set_steps(QUICK)
+        self.upgrade(NEW, flag=flag)
+        self.shell(RELEASE)
+        self.expect_all(NEW)
+
+
 class PausedWithOneExtraPod(LongCase):
     def setUp(self):
         super().setUp()
@@ -427,7 +456,7 @@ class Release(LongCase):
         apply = "kubectl apply --server-side -k ."
         for tag, code in ((OLD, 0), (BROKEN, 21)):
             self.commit(tag)
-            self.shell(f"{apply}\n{RELEASE}", code)
+            self.assertNotIn("Helm", self.shell(f"{apply}\n{RELEASE}", code))
         self.commit(NEW)
         self.assertIn("conflict", self.shell(apply, 1))
         self.shell(f"{apply} {command('--force-conflicts')}")
