@@ -63,12 +63,12 @@ install_from_conda_forge() {
 
 # Debian has neither the API server of Kubernetes nor Helm.
 install_kubernetes() {
-    install_from_conda_forge kubernetes helm kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+    install_from_conda_forge kubernetes helm kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4.2 etcd
 }
 
 # Debian 12 has Compose 1, which cannot include compose.qvt.yaml. The tests of the other files use the machine's Compose.
 install_compose() {
-    install_from_conda_forge compose docker-compose docker-compose=5
+    install_from_conda_forge compose docker-compose docker-compose=5.5
 }
 
 # The user's own images stay as they are, because the tests have a tag of their own.

@@ -180,6 +180,10 @@ class WithNewCompose(Recipe):
         self.succeed(f"export DOCKER_CONFIG={plugins.parent}")
 
 
+class PageWithNewCompose(PageStory, WithNewCompose):
+    pass
+
+
 class EnvFiles(WithNewCompose):
     def test_compose_and_the_advice_get_all_env_files_in_their_order(self):
         self.replace("compose.yaml", "scale: 3", "scale: ${SCALE:-3}")
