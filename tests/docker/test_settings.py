@@ -81,7 +81,9 @@ class Profiles(WithAgent):
 class Hooks(WithAgent):
     def test_a_failed_pre_stop_hook_shows_its_message(self):
         self.add_to_shop("pre_stop: [{command: [sh, -c, 'echo the queue is away >&2; exit 3']}]")
+        self.addCleanup(self.project.replace, "exit 3", "exit 0")  # `compose down` runs the hook too
         self.start()
+
         self.build(2)
         self.assertRegex(self.release(), r"\| the queue is away\n.*a pre_stop hook has failed")
 

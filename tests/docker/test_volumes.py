@@ -118,6 +118,7 @@ class AnonymousVolumes(WithAgent):
         self.take_events("worker 2")
         self.assertEqual(set(), volumes - set(docker("volume", "ls", "--quiet").stdout.split()))
 
+        volumes.add(volume_at(*project.containers("shop"), "/cache"))
         project.compose("down")
         docker("volume", "rm", *volumes)
 
