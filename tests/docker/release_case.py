@@ -197,7 +197,8 @@ class WithAgent(unittest.TestCase):
         project.environment["BUILDX_NO_DEFAULT_ATTESTATIONS"] = "1"
         project.shell("mkdir image journal; touch journal/events image/app; chmod +x image/app")
         project.write("image/app", APP)
-        project.write("image/Dockerfile", APP_DOCKERFILE)
+        # Without the label, tests that run side by side would share one image, and could not remove it.
+        project.write("image/Dockerfile", f"{APP_DOCKERFILE}LABEL test={project.name}\n")
         project.write("compose.yaml", APP_FILE)
         project.write(".env", "PASSWORD=hunter2\n")
         project.write("qvt.env", "QVT_APP=shop\nQVT_APP_PORT=8080\nQVT_PUBLISH=127.0.0.1:\n")
