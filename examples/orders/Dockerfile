@@ -10,10 +10,10 @@ COPY . .
 ARG VERSION=1.0.0
 RUN cmake -B /build -DCMAKE_BUILD_TYPE=Release -DVERSION=$VERSION && cmake --build /build
 
-# The final image has only the programs, libqvt, and the libraries that libqvt needs.
+# The final image has only the programs, libqvt, the libraries that libqvt needs, and the public certificate authorities.
 FROM debian:bookworm-slim
 RUN apt-get update \
-    && apt-get install -y -q --no-install-recommends libgnutls30 libnghttp2-14 libuv1 zlib1g \
+    && apt-get install -y -q --no-install-recommends ca-certificates libgnutls30 libnghttp2-14 libuv1 zlib1g \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/lib/libqvt.so.0 /usr/lib/
 COPY --from=build /build/silo /build/caller /usr/local/bin/

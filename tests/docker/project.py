@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import socket
+import ssl
 import subprocess
 import tempfile
 import time
@@ -36,6 +37,15 @@ def run(*command, check=True, **more):
 
 def docker(*words, **more):
     return run("docker", *words, **more)
+
+
+def trusts_public_authorities(image):
+    """GnuTLS reads this one file. ISRG Root X1 is the root of Let's Encrypt."""
+    path = "/etc/ssl/certs/ca-certificates.crt"
+    bundle = docker("run", "--rm", "--network", "none", "--entrypoint", "cat", image, path).stdout
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=bundle)
+    return any(value == "ISRG Root X1" for root in context.get_ca_certs() for part in root["subject"] for _, value in part)
 
 
 def inspect(name):

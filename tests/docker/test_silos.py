@@ -24,7 +24,8 @@ class Example(project.TestCase):
 
 
 class Page(PageStory, Recipe):
-    pass
+    def test_the_image_trusts_the_public_authorities(self):
+        self.assertTrue(project.trusts_public_authorities(f"{self.name}:1.0.0"))
 
 
 class Advice(Recipe):

@@ -5,7 +5,6 @@ The images themselves trust the public certificate authorities.
 """
 
 import os
-import ssl
 import tempfile
 import unittest
 from pathlib import Path
@@ -84,15 +83,8 @@ class Static(unittest.TestCase):
 
 class Authorities(unittest.TestCase):
     def test_each_image_with_a_tls_client_trusts_the_public_authorities(self):
-        """GnuTLS reads this one file. ISRG Root X1 is the root of Let's Encrypt."""
         for image in "qvt", "qvt-silo", "qvt-sdk", "qvt-tools", "qvt-any":
-            with self.subTest(image):
-                bundle = docker("run", "--rm", "--network", "none", "--entrypoint", "cat", f"{image}:{project.TAG}",
-                                "/etc/ssl/certs/ca-certificates.crt").stdout
-                context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-                context.load_verify_locations(cadata=bundle)
-                names = {value for root in context.get_ca_certs() for part in root["subject"] for _, value in part}
-                self.assertIn("ISRG Root X1", names)
+            self.assertTrue(project.trusts_public_authorities(f"{image}:{project.TAG}"), image)
 
 
 if __name__ == "__main__":
