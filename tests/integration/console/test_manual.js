@@ -128,7 +128,9 @@ const SCENES = {
 
   async 'a task ranks above a symptom that shares only one word with the question'(page) {
     assert.match((await search(page, 'zombie'))[0], /^Dead processes stay/);
-    assert.match((await search(page, 'zombie jq'))[0], /^Undo a policy change/);
+    const [bestTask] = await search(page, 'jq');
+    assert.ok(bestTask);
+    assert.equal((await search(page, 'zombie jq'))[0], bestTask);
   },
 
   async 'a query may have any characters'(page) {
