@@ -2,6 +2,7 @@ qvt_require(gnutls nanopb uv zlib)
 
 qvt_library(qvt_client
     SOURCES
+        cache/answers.c
         cache/cache.c
         cache/cached_cluster.c
         cache/cached_query.c
@@ -11,6 +12,7 @@ qvt_library(qvt_client
         cache/feed.c
         cache/find.c
         cache/found.c
+        cache/host_list.c
         cache/lookup.c
         cache/own_calls.c
         cache/pick.c
@@ -20,6 +22,7 @@ qvt_library(qvt_client
         cache/same_routes.c
         cache/silence.c
         cache/spares.c
+        cache/type_members.c
         cache/type_table.c
         client_new.c
         codec/binder.c

@@ -94,9 +94,9 @@ static enum build_grade grade_of(const struct placement_state *state, const stru
 static void add_silo(struct known_routes *known, const struct type_table *table, uint32_t index,
                      const struct known_routes *earlier)
 {
-    const struct placement_candidate *candidate = &table->candidates[index];
-    const struct cached_silo *record = table->hosts[index].silo;
-    const char *version = table->hosts[index].version->version;
+    const struct placement_candidate *candidate = &table->hosts->candidates[index];
+    const struct cached_silo *record = table->hosts->entries[index].silo;
+    const char *version = table->hosts->entries[index].version;
     struct known_silo *silo = &known->silos[known->count++];
 
     snprintf(silo->id, sizeof silo->id, "%s", record->silo_id);
@@ -144,17 +144,17 @@ static bool add_silos(struct known_routes *known, const struct type_table *table
     const struct known_silo *old = earlier->silos, *end = old + earlier->count;
     bool has_missing = false;
 
-    for (uint32_t i = 0; i < table->count || old < end;) {
+    for (uint32_t i = 0; i < table->hosts->count || old < end;) {
         int order;
         if (old == end) {
             order = -1;
-        } else if (i == table->count) {
+        } else if (i == table->hosts->count) {
             order = 1;
         } else {
-            order = strcmp(table->hosts[i].silo->silo_id, old->id);
+            order = strcmp(table->hosts->entries[i].silo->silo_id, old->id);
         }
 
-        if (order <= 0 && is_wanted(known, query, &table->candidates[i])) {
+        if (order <= 0 && is_wanted(known, query, &table->hosts->candidates[i])) {
             add_silo(known, table, i, earlier);
         } else if (order > 0 && !old->is_forgotten && (is_loss || old->contact != CONTACT_HEARD) &&
                    (floor == 0 || state_schema_reads(&old->schema, floor))) {
@@ -180,8 +180,8 @@ static void forget_displaced(struct known_silo *silo, const struct type_table *t
 {
     const bool is_gone = silo->contact >= CONTACT_EXPIRED,
                may_be_displaced = is_gone || (silo->is_closed && table->slots == NULL);
-    for (uint32_t i = 0; i < table->count && may_be_displaced && !silo->is_forgotten; i++) {
-        const struct cached_silo *other = table->hosts[i].silo;
+    for (uint32_t i = 0; i < table->hosts->count && may_be_displaced && !silo->is_forgotten; i++) {
+        const struct cached_silo *other = table->hosts->entries[i].silo;
         silo->is_forgotten =
             ((is_gone && other->status != SILO_STATUS_DEAD) || other->incarnation > silo->incarnation) &&
             other->port == silo->port && strcmp(other->address, silo->address) == 0;
@@ -238,7 +238,7 @@ struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_
 {
     const struct type_table *table = routes->table;
     const qvt_position *position = &routes->answer.position;
-    struct known_routes *known = known_routes_new((size_t)table->count + earlier->count);
+    struct known_routes *known = known_routes_new((size_t)table->hosts->count + earlier->count);
     struct parsed_query parsed_query;
     QVT_ASSERT(found_silos_read_query(&parsed_query, table, request, NULL) == QVT_OK);
 

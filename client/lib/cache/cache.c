@@ -2,7 +2,7 @@
  * cache_init and cache_deinit, only the loop thread calls these functions.
  *
  * When the cached cluster changes, cache_publish posts a job. The job makes new tables for the types that changed, and
- * prepares the answer to each query about them. Then it swaps in a new snapshot. What the old snapshot showed is freed
+ * prepares the answer to each query about them (answers.c). Then it swaps in a new snapshot. What the old snapshot showed is freed
  * when no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
  * cache_report, which tells the tracker how often each query was asked (demand.c).
  *
@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "base/text_hash.h"
-#include "client/lib/cache/same_routes.h"
+#include "client/lib/cache/answers.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/watch.h"
 #include "rules/validate.h"
@@ -34,9 +34,6 @@
 #define TICK_MS 5000
 #define REPORT_US 9000000
 
-/* If the actors of a type get more different answers than this, each find is answered from the table. */
-#define GROUPS_MAX 64u
-
 /* ---- snapshots ---- */
 
 static void free_snapshot(struct retired_object *object)
@@ -44,47 +41,11 @@ static void free_snapshot(struct retired_object *object)
     free(LIST_ENTRY(object, struct snapshot, retired_object));
 }
 
-static void free_silo_list(struct retired_object *object)
-{
-    found_silos_unref(LIST_ENTRY(object, struct found_silos, retired_object));
-}
-
 static void free_retired_query(struct retired_object *object)
 {
     struct cached_query *query = LIST_ENTRY(object, struct cached_query, retired_object);
     reader_counter_give(query->counter);
     free(query);
-}
-
-static void free_group_answers(struct retired_object *object)
-{
-    free(LIST_ENTRY(object, struct group_answers, retired_object));
-}
-
-static void free_table(struct retired_object *object)
-{
-    type_table_unref(LIST_ENTRY(object, struct type_table, retired_object));
-}
-
-static void retire_silo_list(struct cache *cache, struct found_silos *silo_list)
-{
-    retire_push(&cache->replaced, &silo_list->retired_object, silo_list, free_silo_list);
-}
-
-static void drop_answer(struct cache *cache, struct cached_query *query)
-{
-    struct group_answers *group_answers = query->group_answers;
-    if (group_answers != NULL) {
-        for (uint32_t i = 0; i < group_answers->count; i++) {
-            retire_silo_list(cache, group_answers->of_group[i]);
-        }
-        retire_push(&cache->replaced, &group_answers->retired_object, NULL, free_group_answers);
-    } else if (query->silo_list != NULL) {
-        retire_silo_list(cache, query->silo_list);
-    }
-
-    query->silo_list = NULL;
-    query->group_answers = NULL;
 }
 
 static void drop_cached_cluster(struct cache *cache)
@@ -96,84 +57,13 @@ static void drop_cached_cluster(struct cache *cache)
     struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(&cache->cached->types, &cursor)) != NULL;) {
         if (type->table != NULL) {
-            retire_push(&cache->replaced, &type->table->retired_object, NULL, free_table);
+            type_table_retire(type->table, &cache->replaced);
             type->table = NULL;
         }
     }
 
     cached_cluster_free(cache->cached);
     cache->cached = NULL;
-}
-
-/* If one of the answers cannot be made, none is kept. */
-static void prepare_group_answers(struct cache *cache, struct cached_query *query, struct type_table *table)
-{
-    const struct placement_groups *groups = table->groups;
-    struct group_answers *group_answers =
-        calloc(1, sizeof *group_answers + groups->count * sizeof(struct found_silos *));
-    if (group_answers == NULL) {
-        return;
-    }
-
-    query->group_answers = group_answers;
-    for (uint32_t slot = 0; group_answers->count < groups->count; slot++) {
-        if (groups->of_slot[slot] != group_answers->count) {
-            continue;
-        }
-        if (found_silos_answer_for(&group_answers->of_group[group_answers->count], table, &query->request, slot) !=
-            QVT_OK) {
-            drop_answer(cache, query);
-            return;
-        }
-        group_answers->count++;
-    }
-    query->silo_list = group_answers->of_group[0];
-}
-
-/* Whether the query is a pick that has computed its routes, and has not borrowed them. */
-static bool has_own_routes(const struct cached_query *query)
-{
-    return query->kind == QUERY_PICK && query->silo_list != NULL && query->silo_list->base == NULL;
-}
-
-/* The routes that another pick has computed for the same query from an equal table, or NULL. */
-static struct found_silos *find_same_routes(const struct cache *cache, const struct cached_query *query,
-                                            const struct type_table *table)
-{
-    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
-        const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
-        if (has_own_routes(each) && each->request.selector == query->request.selector &&
-            find_is_same_query(&each->request, &query->request) &&
-            tables_have_same_routes(each->silo_list->table, table, &query->request)) {
-            return each->silo_list;
-        }
-    }
-    return NULL;
-}
-
-/* Routes cost much more than the answer to a find. So picks share them if they differ only in caller or
- * limit, or in actor types with equal tables. */
-static void prepare_picks(struct cache *cache, struct cached_query *query, struct type_table *table)
-{
-    struct found_silos *same = find_same_routes(cache, query, table);
-    if (same != NULL) {
-        (void)!found_silos_share(&query->silo_list, same, table);
-    } else if (table->groups == NULL || table->groups->count <= GROUPS_MAX) {
-        (void)!found_silos_pick_all(&query->silo_list, table, &query->request, atomic_load(&cache->incarnation));
-    }
-}
-
-/* The answer to an invalid find, such as CLOSEST without version, is not kept. */
-static void prepare_answer(struct cache *cache, struct cached_query *query, struct type_table *table)
-{
-    drop_answer(cache, query);
-    if (query->kind == QUERY_PICK) {
-        prepare_picks(cache, query, table);
-    } else if (query->request.actor_id == NULL || table->groups == NULL) {
-        (void)!found_silos_answer_for(&query->silo_list, table, &query->request, 0);
-    } else if (table->groups->count <= GROUPS_MAX) {
-        prepare_group_answers(cache, query, table);
-    }
 }
 
 static struct type_table *table_of(const struct cache *cache, const struct cached_query *query)
@@ -186,15 +76,8 @@ static struct type_table *table_of(const struct cache *cache, const struct cache
  * dirty. */
 static bool refresh(struct cache *cache)
 {
-    while (!list_is_empty(&cache->cached->dirty)) {
-        struct cached_type *type = LIST_ENTRY(cache->cached->dirty.next, struct cached_type, dirty);
-        struct type_table *old;
-        if (cached_cluster_refresh(cache->cached, type, &old) != QVT_OK) {
-            return false;
-        }
-        if (old != NULL) {
-            retire_push(&cache->replaced, &old->retired_object, NULL, free_table);
-        }
+    if (cached_cluster_refresh(cache->cached, &cache->replaced) != QVT_OK) {
+        return false;
     }
 
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
@@ -202,7 +85,7 @@ static bool refresh(struct cache *cache)
         struct type_table *table = table_of(cache, query);
         if (table != NULL && query->kind != QUERY_ROUTES &&
             (query->silo_list == NULL || query->silo_list->table != table)) {
-            prepare_answer(cache, query, table);
+            answers_prepare(cache, query, table);
         }
     }
     return true;
@@ -395,7 +278,7 @@ static void forget_query(struct cache *cache, struct cached_query *query)
 {
     list_remove(&query->node);
     cache->query_count--;
-    drop_answer(cache, query);
+    answers_drop(cache, query);
     retire_push(&cache->replaced, &query->retired_object, NULL, free_retired_query);
     cache_publish(cache);
 }
@@ -404,7 +287,7 @@ void cache_unpublish(struct cache *cache)
 {
     struct snapshot *snapshot = atomic_exchange(&cache->snapshot, NULL);
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
-        drop_answer(cache, LIST_ENTRY(node, struct cached_query, node));
+        answers_drop(cache, LIST_ENTRY(node, struct cached_query, node));
     }
     if (snapshot != NULL) {
         retire_push(&cache->retired, &snapshot->retired_object, &snapshot->answer, free_snapshot);

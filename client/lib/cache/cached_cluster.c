@@ -2,16 +2,17 @@
  *
  * A silo's record replaces the previous one, and the silo joins the members of each watched type that it serves. A
  * policy, a state or a block of homes is stored with its type. A service affects the types of its silos. Each of
- * these changes sets the affected types dirty. cached_cluster_refresh then makes a new table for a dirty type.
+ * these changes sets the affected types dirty. cached_cluster_refresh then makes a new table for each dirty type. It
+ * makes a new host list only if the type's members or their builds have changed, and only one for all types with equal
+ * members.
  *
  * The only failure is NO_MEMORY. After a failed put, the cached cluster may lack a record, so its owner must fill a new
- * one. After a failed refresh, the type stays dirty. */
+ * one. After a failed refresh, some types stay dirty. */
 #include "client/lib/cache/cached_cluster.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/array.h"
 #include "base/check.h"
 #include "client/lib/cache/spares.h"
 
@@ -64,7 +65,8 @@ static void free_type(void *item)
     type_table_unref(type->table);
     rollout_state_unref(type->state);
     free(type->slots);
-    free(type->members);
+    host_list_unref(type->hosts);
+    type_members_deinit(&type->members);
     free(type);
 }
 
@@ -91,6 +93,14 @@ static void set_dirty(struct cached_cluster *cached, struct cached_type *type)
     if (list_is_empty(&type->dirty)) {
         list_push_back(&cached->dirty, &type->dirty);
     }
+}
+
+/* Call it when the type's members or their builds change. */
+static void outdate_hosts(struct cached_cluster *cached, struct cached_type *type)
+{
+    host_list_unref(type->hosts);
+    type->hosts = NULL;
+    set_dirty(cached, type);
 }
 
 struct cached_type *cached_cluster_type(const struct cached_cluster *cached, const char *actor_type)
@@ -120,54 +130,14 @@ qvt_status cached_cluster_add_type(struct cached_cluster *cached, const char *ac
     return QVT_OK;
 }
 
-/* The index of the silo among the members, or the index where it would be inserted. */
-static uint32_t index_of(const struct cached_type *type, const char *silo_id)
-{
-    uint32_t low = 0;
-    uint32_t high = type->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (strcmp(type->members[middle].silo->silo_id, silo_id) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-static qvt_status join(struct cached_type *type, const struct type_member *member)
-{
-    struct type_member *members = array_grow(type->members, type->count, sizeof *members);
-    if (members == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    type->members = members;
-
-    uint32_t index = index_of(type, member->silo->silo_id);
-    memmove(&type->members[index + 1], &type->members[index], (type->count - index) * sizeof *member);
-    type->members[index] = *member;
-    type->count++;
-    return QVT_OK;
-}
-
-static void leave(struct cached_type *type, const char *silo_id)
-{
-    uint32_t index = index_of(type, silo_id);
-    if (index < type->count && strcmp(type->members[index].silo->silo_id, silo_id) == 0) {
-        type->count--;
-        memmove(&type->members[index], &type->members[index + 1], (type->count - index) * sizeof *type->members);
-    }
-}
-
 static void remove_silo_from_types(struct cached_cluster *cached, const struct cached_silo *silo)
 {
     const struct version_set *set = silo->versions->set;
     for (size_t i = 0; i < set->count; i++) {
         struct cached_type *type = cached_cluster_type(cached, set->versions[i].actor_type);
         if (type != NULL) {
-            leave(type, silo->silo_id);
-            set_dirty(cached, type);
+            outdate_hosts(cached, type);
+            type_members_remove(&type->members, silo->silo_id);
         }
     }
 }
@@ -178,8 +148,8 @@ static qvt_status add_silo_to_types(struct cached_cluster *cached, struct cached
     for (uint32_t i = 0; i < set->count; i++) {
         struct cached_type *type = cached_cluster_type(cached, set->versions[i].actor_type);
         if (type != NULL) {
-            set_dirty(cached, type);
-            QVT_TRY(join(type, &(struct type_member){silo, i, NULL}));
+            outdate_hosts(cached, type);
+            QVT_TRY(type_members_add(&type->members, (struct type_member){silo, i}));
         }
     }
     return QVT_OK;
@@ -352,13 +322,13 @@ static const struct placement_build *find_build(const struct cached_cluster *cac
     return NULL;
 }
 
-static void set_served_dirty(struct cached_cluster *cached, const struct cached_service *service)
+static void outdate_served_types(struct cached_cluster *cached, const struct cached_service *service)
 {
     struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(&cached->types, &cursor)) != NULL;) {
-        for (uint32_t i = 0; i < type->count && list_is_empty(&type->dirty); i++) {
-            if (has_silo(service, type->members[i].silo)) {
-                set_dirty(cached, type);
+        for (uint32_t i = 0; i < type->members.count && type->hosts != NULL; i++) {
+            if (has_silo(service, type->members.list[i].silo)) {
+                outdate_hosts(cached, type);
             }
         }
     }
@@ -368,7 +338,7 @@ static void remove_service(struct cached_cluster *cached, const char *name)
 {
     struct cached_service *service = find_service(cached, name);
     if (service != NULL) {
-        set_served_dirty(cached, service);
+        outdate_served_types(cached, service);
         list_remove(&service->adopting);
         table_remove_named(&cached->services, name, service);
         free_service(service);
@@ -388,7 +358,7 @@ static qvt_status put_service(struct cached_cluster *cached, const struct watche
     if (service->unnamed != NULL) {
         list_push_back(&cached->adopters, &service->adopting);
     }
-    set_served_dirty(cached, service);
+    outdate_served_types(cached, service);
     return QVT_OK;
 }
 
@@ -464,8 +434,8 @@ static void add_rollouts(const struct cached_cluster *cached, struct type_table 
     }
     table->is_one_way = open != NULL && open->is_one_way;
 
-    for (uint32_t i = 0; cached->rollouts.count > 0 && i < table->count; i++) {
-        const struct placement_build *build = table->candidates[i].build;
+    for (uint32_t i = 0; cached->rollouts.count > 0 && i < table->hosts->count; i++) {
+        const struct placement_build *build = table->hosts->candidates[i].build;
         if (build == NULL || build->service == NULL) {
             continue;
         }
@@ -559,7 +529,7 @@ void cached_cluster_take_lost(struct cached_cluster *cached, struct cached_clust
     }
 }
 
-/* ---- records and tables ---- */
+/* ---- records of any kind ---- */
 
 qvt_status cached_cluster_put_state(struct cached_cluster *cached, const struct watched_state *watched)
 {
@@ -605,22 +575,62 @@ void cached_cluster_remove(struct cached_cluster *cached, const qvt_record_key *
     }
 }
 
+/* ---- tables ---- */
+
 static const struct placement_rules *rules_of(const struct cached_cluster *cached, const char *actor_type)
 {
     struct cached_cluster_policy *policy = table_find_named(&cached->policies, policy_name, actor_type);
     return policy == NULL ? NULL : &policy->rules;
 }
 
-qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct cached_type *type, struct type_table **old)
+static qvt_status make_hosts(struct host_list **out, const struct cached_cluster *cached,
+                             const struct type_members *members)
+{
+    struct host_list *hosts;
+    QVT_TRY(host_list_new(&hosts, members->count));
+    for (uint32_t i = 0; i < members->count; i++) {
+        host_list_add(hosts, &members->list[i], find_build(cached, members->list[i].silo));
+    }
+
+    if (spares_add(hosts) != QVT_OK) {
+        host_list_unref(hosts);
+        return QVT_NO_MEMORY;
+    }
+    *out = hosts;
+    return QVT_OK;
+}
+
+static bool has_members(const void *type, const void *members)
+{
+    return type_members_equal(&((const struct cached_type *)type)->members, members);
+}
+
+/* Gives the type a host list, unless it has one. `makers` has the types that have made a list in this refresh, by the
+ * hashes of their members. */
+static qvt_status refresh_hosts(const struct cached_cluster *cached, struct cached_type *type, struct table *makers)
+{
+    if (type->hosts != NULL) {
+        return QVT_OK;
+    }
+
+    const struct cached_type *maker = table_find(makers, type->members.hash, has_members, &type->members);
+    if (maker != NULL) {
+        type->hosts = host_list_ref(maker->hosts);
+        return QVT_OK;
+    }
+
+    QVT_TRY(table_reserve(makers, 1));
+    QVT_TRY(make_hosts(&type->hosts, cached, &type->members));
+    table_add(makers, type->members.hash, type);
+    return QVT_OK;
+}
+
+static qvt_status make_table(struct type_table **out, const struct cached_cluster *cached,
+                             const struct cached_type *type)
 {
     struct type_table *table;
     struct placement_rules rules = placement_rules_in_force(rules_of(cached, type->name), rules_of(cached, ""));
-    *old = NULL;
-    for (uint32_t i = 0; i < type->count; i++) {
-        type->members[i].build = find_build(cached, type->members[i].silo);
-    }
-
-    QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
+    QVT_TRY(type_table_new(&table, type->name, type->hosts, &rules));
     table->state = rollout_state_ref(type->state);
 
     qvt_status status;
@@ -629,14 +639,38 @@ qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct cached_t
     } else {
         status = type_table_add_groups(table);
     }
-    if (status != QVT_OK || spares_add(table) != QVT_OK) {
+    if (status != QVT_OK) {
         type_table_unref(table);
-        return QVT_NO_MEMORY;
+        return status;
     }
-    add_rollouts(cached, table);
 
-    *old = type->table;
-    type->table = table;
+    add_rollouts(cached, table);
+    *out = table;
+    return QVT_OK;
+}
+
+/* The caller takes over the reference to the type's old table. NO_MEMORY: the type stays dirty, and keeps its table. */
+static qvt_status refresh_type(const struct cached_cluster *cached, struct cached_type *type, struct table *makers)
+{
+    QVT_TRY(refresh_hosts(cached, type, makers));
+    QVT_TRY(make_table(&type->table, cached, type));
     list_remove(&type->dirty);
     return QVT_OK;
+}
+
+qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct retire_list *replaced)
+{
+    struct table makers = {0};
+    qvt_status status = QVT_OK;
+    while (status == QVT_OK && !list_is_empty(&cached->dirty)) {
+        struct cached_type *type = LIST_ENTRY(cached->dirty.next, struct cached_type, dirty);
+        struct type_table *old = type->table;
+        status = refresh_type(cached, type, &makers);
+        if (status == QVT_OK && old != NULL) {
+            type_table_retire(old, replaced);
+        }
+    }
+
+    table_deinit(&makers);
+    return status;
 }

@@ -1,8 +1,8 @@
 /* The records that a watch has delivered so far: silos, policies, services, and for each watched actor type its state
  * and its members. The loop thread keeps them.
  *
- * Invariants: a silo is a member of each watched type that it has; members are in byte order of silo ids; a type is
- * dirty while its table does not show its members, their builds, its rules and its state. */
+ * Invariants: a silo is a member of each watched type that it has; a type is dirty while its table does not show its
+ * members, their builds, its rules and its state. */
 #ifndef QVT_CLIENT_LIB_CACHE_CACHED_CLUSTER_H
 #define QVT_CLIENT_LIB_CACHE_CACHED_CLUSTER_H
 
@@ -14,8 +14,8 @@
 
 struct cached_type {
     struct list dirty; /* in cached_cluster.dirty; an empty list: clean */
-    struct type_member *members;
-    uint32_t count;
+    struct type_members members;
+    struct host_list *hosts;     /* shows the members and their builds; NULL: none made since these changed */
     struct rollout_state *state; /* NULL: none */
     struct home_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
     struct type_table *table;    /* NULL: none made yet */
@@ -62,9 +62,7 @@ QVT_MUST_CHECK qvt_status cached_cluster_put_state(struct cached_cluster *cached
  * as usual. A record is left out if memory runs out. Afterwards `earlier` may only be freed. */
 void cached_cluster_take_lost(struct cached_cluster *cached, struct cached_cluster *earlier);
 
-/* Makes a new table for a dirty type. The caller gets the old one in *old, with its reference. NO_MEMORY: the type
- * stays dirty, and *old is NULL. */
-QVT_MUST_CHECK qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct cached_type *type,
-                                                 struct type_table **old);
+/* Makes a new table for each dirty type, and moves the old tables to `replaced`. NO_MEMORY: some types stay dirty. */
+QVT_MUST_CHECK qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct retire_list *replaced);
 
 #endif

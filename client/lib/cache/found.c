@@ -56,16 +56,16 @@ qvt_status found_silos_read_query(struct parsed_query *out, const struct type_ta
     return placement_request_read(out, &wanted, &table->rules, rollout_state_placement(table->state), error);
 }
 
-/* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
-static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_table *table,
+/* The hosts are sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
+static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct host_list *hosts,
                                const struct placement_scratch *scratch)
 {
-    for (uint32_t i = 0; i < table->count; i++) {
+    for (uint32_t i = 0; i < hosts->count; i++) {
         if (scratch->drops[i] != DROP_REASON_UNSPECIFIED) {
-            const struct type_host *host = &table->hosts[i];
+            const struct type_host *host = &hosts->entries[i];
             *dropped++ = (qvt_dropped_silo){
                 .silo_id = host->silo->silo_id,
-                .version = host->version->version,
+                .version = host->version,
                 .reason = (qvt_drop_reason)scratch->drops[i],
             };
         }
@@ -76,7 +76,8 @@ static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_tabl
 static qvt_status build(struct found_silos **out, struct type_table *table, const struct placement_scratch *scratch,
                         bool explain)
 {
-    size_t dropped = explain ? table->count - scratch->chosen : 0;
+    const struct host_list *hosts = table->hosts;
+    size_t dropped = explain ? hosts->count - scratch->chosen : 0;
     struct found_silos *silo_list =
         malloc(sizeof *silo_list + scratch->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
     if (silo_list == NULL) {
@@ -86,10 +87,10 @@ static qvt_status build(struct found_silos **out, struct type_table *table, cons
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
     qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + scratch->chosen);
     for (uint32_t i = 0; i < scratch->chosen; i++) {
-        silos[i] = type_host_show(&table->hosts[scratch->order[i]]);
+        silos[i] = type_host_show(&hosts->entries[scratch->order[i]]);
     }
     if (explain) {
-        fill_dropped_silos(dropped_silos, table, scratch);
+        fill_dropped_silos(dropped_silos, hosts, scratch);
     }
 
     *silo_list = (struct found_silos){
@@ -111,24 +112,25 @@ static qvt_status build(struct found_silos **out, struct type_table *table, cons
 /* Allocates one block for the silo list, all silos of the table, and their verdicts. */
 static qvt_status judge_holders(struct found_silos **out, struct type_table *table, const struct placement_query *query)
 {
+    const struct host_list *hosts = table->hosts;
     struct found_silos *silo_list =
-        malloc(sizeof *silo_list + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
+        malloc(sizeof *silo_list + (hosts->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
     if (silo_list == NULL) {
         return QVT_NO_MEMORY;
     }
 
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
-    qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
-    for (uint32_t i = 0; i < table->count; i++) {
-        verdicts[i] = (qvt_empty_reason)home_judge(query, &table->candidates[i]);
+    qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + hosts->count + 1);
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        verdicts[i] = (qvt_empty_reason)home_judge(query, &hosts->candidates[i]);
         if (verdicts[i] == QVT_EMPTY_NOT) {
-            silos[i] = type_host_show(&table->hosts[i]);
+            silos[i] = type_host_show(&hosts->entries[i]);
         } else {
             silos[i] = (qvt_found_silo){.incarnation = 0};
         }
     }
-    silos[table->count] = (qvt_found_silo){.incarnation = 0};
-    verdicts[table->count] = (qvt_empty_reason)home_judge(query, NULL);
+    silos[hosts->count] = (qvt_found_silo){.incarnation = 0};
+    verdicts[hosts->count] = (qvt_empty_reason)home_judge(query, NULL);
 
     *silo_list = (struct found_silos){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
     atomic_init(&silo_list->refs, 1);
@@ -138,29 +140,30 @@ static qvt_status judge_holders(struct found_silos **out, struct type_table *tab
 }
 
 /* The caller frees scratch->order. */
-static qvt_status scratch_init(struct placement_scratch *scratch, const struct type_table *table)
+static qvt_status scratch_init(struct placement_scratch *scratch, const struct host_list *hosts)
 {
     *scratch = (struct placement_scratch){.chosen = 0};
-    scratch->order = malloc((table->count + (size_t)1) * (sizeof *scratch->order + sizeof *scratch->drops));
+    scratch->order = malloc((hosts->count + (size_t)1) * (sizeof *scratch->order + sizeof *scratch->drops));
     if (scratch->order == NULL) {
         return QVT_NO_MEMORY;
     }
-    scratch->drops = (enum proto_drop_reason *)(void *)(scratch->order + table->count + 1);
+    scratch->drops = (enum proto_drop_reason *)(void *)(scratch->order + hosts->count + 1);
     return QVT_OK;
 }
 
 static qvt_status place(struct found_silos **out, struct type_table *table, const struct placement_query *query,
                         const qvt_find_request *request)
 {
+    const struct host_list *hosts = table->hosts;
     if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
         return judge_holders(out, table, query);
     }
 
     struct placement_scratch scratch;
-    QVT_TRY(scratch_init(&scratch, table));
-    placement_answer(query, table->candidates, table->count, scratch.order, scratch.drops, &scratch.chosen,
+    QVT_TRY(scratch_init(&scratch, hosts));
+    placement_answer(query, hosts->candidates, hosts->count, scratch.order, scratch.drops, &scratch.chosen,
                      &scratch.empty);
-    scratch.is_other_version = placement_is_other_version(query, table->candidates, scratch.order, scratch.chosen);
+    scratch.is_other_version = placement_is_other_version(query, hosts->candidates, scratch.order, scratch.chosen);
 
     qvt_status status = build(out, table, &scratch, request->explain);
     free(scratch.order);
@@ -193,21 +196,21 @@ qvt_status found_silos_answer_for(struct found_silos **out, struct type_table *t
 /* ---- picks ---- */
 
 /* The index of the silo with the incarnation `own`, if only its drain keeps it from serving the query. Otherwise
- * table->count. */
-static uint32_t find_draining_self(const struct type_table *table, const struct placement_query *query, uint64_t own)
+ * hosts->count. */
+static uint32_t find_draining_self(const struct host_list *hosts, const struct placement_query *query, uint64_t own)
 {
-    const uint32_t host = type_table_find_incarnation(table, own);
-    if (host == table->count || table->candidates[host].scheduling != SCHEDULING_DRAINING) {
-        return table->count;
+    const uint32_t host = host_list_find_incarnation(hosts, own);
+    if (host == hosts->count || hosts->candidates[host].scheduling != SCHEDULING_DRAINING) {
+        return hosts->count;
     }
 
     uint32_t order, chosen;
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;
-    struct placement_candidate serving = table->candidates[host];
+    struct placement_candidate serving = hosts->candidates[host];
     serving.scheduling = SCHEDULING_SCHEDULABLE;
     placement_answer(query, &serving, 1, &order, &drop, &chosen, &empty);
-    return chosen == 1 ? host : table->count;
+    return chosen == 1 ? host : hosts->count;
 }
 
 /* The candidates are those of the table, or its spares. */
@@ -215,16 +218,17 @@ static qvt_status place_route(struct found_silos **out, struct type_table *table
                               const struct placement_candidate *candidates, const struct placement_query *query,
                               uint64_t own, bool explain)
 {
+    const struct host_list *hosts = table->hosts;
     struct placement_scratch scratch;
-    QVT_TRY(scratch_init(&scratch, table));
+    QVT_TRY(scratch_init(&scratch, hosts));
     scratch.is_other_version =
-        routes_pick(query, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
+        routes_pick(query, candidates, hosts->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
 
-    uint32_t self = table->count;
+    uint32_t self = hosts->count;
     if (scratch.chosen == 0) {
-        self = find_draining_self(table, query, own);
+        self = find_draining_self(hosts, query, own);
     }
-    if (self < table->count) {
+    if (self < hosts->count) {
         scratch.order[scratch.chosen++] = self;
         scratch.drops[self] = DROP_REASON_UNSPECIFIED;
         scratch.empty = EMPTY_REASON_UNSPECIFIED;
@@ -232,7 +236,7 @@ static qvt_status place_route(struct found_silos **out, struct type_table *table
 
     const qvt_status status = build(out, table, &scratch, explain);
     if (status == QVT_OK) {
-        (*out)->has_own_silo = self < table->count;
+        (*out)->has_own_silo = self < hosts->count;
     }
     free(scratch.order);
     return status;
@@ -258,7 +262,7 @@ qvt_status found_silos_pick(struct found_silos **out, struct type_table *table, 
     if (table->slots != NULL) {
         status = judge_holders(out, table, &parsed_query.query);
     } else {
-        status = place_route(out, table, table->candidates, &parsed_query.query, own, request->explain);
+        status = place_route(out, table, table->hosts->candidates, &parsed_query.query, own, request->explain);
     }
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
@@ -272,15 +276,15 @@ qvt_status found_silos_pick_spares(struct found_silos **out, struct type_table *
     struct parsed_query parsed_query;
     QVT_TRY(found_silos_read_query(&parsed_query, table, request, NULL));
     placement_ask_for_slot(&parsed_query.query, slot);
-    return place_route(out, table, table->spares, &parsed_query.query, 0, request->explain);
+    return place_route(out, table, table->hosts->spares, &parsed_query.query, 0, request->explain);
 }
 
 /* Copies the routes to `slots`, and the silos that they name to silos[first] and on. */
-static void copy_routes(struct route *slots, qvt_found_silo *silos, uint32_t first, const struct type_table *table,
+static void copy_routes(struct route *slots, qvt_found_silo *silos, uint32_t first, const struct host_list *hosts,
                         const struct routes *routes)
 {
     for (uint32_t i = 0; i < routes->silo_count; i++) {
-        silos[first + i] = type_host_show(&table->hosts[routes->silos[i]]);
+        silos[first + i] = type_host_show(&hosts->entries[routes->silos[i]]);
     }
 
     memcpy(slots, routes->slots, sizeof routes->slots);
@@ -296,6 +300,7 @@ static void copy_routes(struct route *slots, qvt_found_silo *silos, uint32_t fir
 static qvt_status keep_routes(struct found_silos **out, struct type_table *table, const struct routes *routes,
                               const struct routes *spares, uint32_t self)
 {
+    const struct host_list *hosts = table->hosts;
     size_t count = routes->silo_count + (size_t)1;
     size_t route_bytes = sizeof routes->slots;
     if (spares != NULL) {
@@ -310,22 +315,22 @@ static qvt_status keep_routes(struct found_silos **out, struct type_table *table
 
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(silo_list + 1);
     struct route *slots = (struct route *)(void *)(silos + count);
-    copy_routes(slots, silos, 0, table, routes);
-    if (self < table->count) {
-        silos[0] = type_host_show(&table->hosts[self]);
+    copy_routes(slots, silos, 0, hosts, routes);
+    if (self < hosts->count) {
+        silos[0] = type_host_show(&hosts->entries[self]);
     }
 
     struct route *spare_slots = NULL;
     if (spares != NULL) {
         spare_slots = slots + ROLLOUT_SLOTS;
-        copy_routes(spare_slots, silos, routes->silo_count, table, spares);
+        copy_routes(spare_slots, silos, routes->silo_count, hosts, spares);
     }
 
     *silo_list = (struct found_silos){
         .silos = silos,
         .routes = slots,
         .spare_routes = spare_slots,
-        .has_own_silo = self < table->count,
+        .has_own_silo = self < hosts->count,
         .table = type_table_ref(table),
     };
     atomic_init(&silo_list->refs, 1);
@@ -337,6 +342,7 @@ static qvt_status keep_routes(struct found_silos **out, struct type_table *table
 qvt_status found_silos_pick_all(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                                 uint64_t own)
 {
+    const struct host_list *hosts = table->hosts;
     struct parsed_query parsed_query;
     QVT_TRY(found_silos_read_query(&parsed_query, table, request, NULL));
     if (table->slots != NULL) {
@@ -344,16 +350,16 @@ qvt_status found_silos_pick_all(struct found_silos **out, struct type_table *tab
     }
 
     struct routes *routes;
-    QVT_TRY(routes_new(&routes, &parsed_query.query, table->candidates, table->count, NULL));
-    uint32_t self = table->count;
+    QVT_TRY(routes_new(&routes, &parsed_query.query, hosts->candidates, hosts->count, NULL));
+    uint32_t self = hosts->count;
     if (routes->silo_count == 0) {
-        self = find_draining_self(table, &parsed_query.query, own);
+        self = find_draining_self(hosts, &parsed_query.query, own);
     }
 
     struct routes *spares = NULL;
     qvt_status status = QVT_OK;
-    if (table->spares != NULL && routes->silo_count > 0) {
-        status = routes_new(&spares, &parsed_query.query, table->spares, table->count, NULL);
+    if (hosts->spares != NULL && routes->silo_count > 0) {
+        status = routes_new(&spares, &parsed_query.query, hosts->spares, hosts->count, NULL);
     }
     if (status == QVT_OK) {
         status = keep_routes(out, table, routes, spares, self);
@@ -373,6 +379,11 @@ qvt_status found_silos_share(struct found_silos **out, struct found_silos *silo_
 
     *shared = (struct found_silos){
         .silos = silo_list->silos,
+        .count = silo_list->count,
+        .dropped = silo_list->dropped,
+        .dropped_count = silo_list->dropped_count,
+        .empty_reason = silo_list->empty_reason,
+        .is_other_version = silo_list->is_other_version,
         .verdicts = silo_list->verdicts,
         .routes = silo_list->routes,
         .spare_routes = silo_list->spare_routes,

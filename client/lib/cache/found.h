@@ -67,9 +67,9 @@ QVT_MUST_CHECK qvt_status found_silos_pick_spares(struct found_silos **out, stru
 QVT_MUST_CHECK qvt_status found_silos_pick_all(struct found_silos **out, struct type_table *table,
                                                const qvt_find_request *request, uint64_t own);
 
-/* Makes another silo list with the same answer as silo_list, which must come from found_silos_pick_all. The new list
- * borrows that answer, and can be retired separately. `table` must have the same routes as the table of silo_list
- * (same_routes.h). NO_MEMORY. */
+/* Makes another silo list with the same answer as silo_list, which must come from a table. The new list borrows that
+ * answer, and can be retired separately. `table` must have the same routes as the table of silo_list (same_routes.h).
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status found_silos_share(struct found_silos **out, struct found_silos *silo_list,
                                             struct type_table *table);
 

@@ -156,12 +156,12 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
 static struct cached_silo *find_host(const struct type_table *table, const char *silo_id)
 {
     uint32_t low = 0;
-    uint32_t high = table->count;
+    uint32_t high = table->hosts->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        int order = strcmp(table->hosts[middle].silo->silo_id, silo_id);
+        int order = strcmp(table->hosts->entries[middle].silo->silo_id, silo_id);
         if (order == 0) {
-            return table->hosts[middle].silo;
+            return table->hosts->entries[middle].silo;
         }
         if (order < 0) {
             low = middle + 1;

@@ -18,7 +18,7 @@ static qvt_status route_table(struct routes **out, const struct type_table *tabl
     for (uint32_t slot = 0; table->slots != NULL && slot < ROLLOUT_SLOTS; slot++) {
         homes[slot] = (struct route_home){table->slots[slot].host, table->slots[slot].home.is_moving};
     }
-    return routes_new(out, query, table->candidates, table->count, table->slots != NULL ? homes : NULL);
+    return routes_new(out, query, table->hosts->candidates, table->hosts->count, table->slots != NULL ? homes : NULL);
 }
 
 static qvt_status make_routes(qvt_routes **out, struct type_table *table, const qvt_find_request *request,
@@ -39,7 +39,7 @@ static qvt_status make_routes(qvt_routes **out, struct type_table *table, const 
 
     *made = (qvt_routes){*answer, type_table_ref(table), routes};
     for (uint32_t i = 0; i < routes->silo_count; i++) {
-        made->silos[i] = type_host_show(&table->hosts[routes->silos[i]]);
+        made->silos[i] = type_host_show(&table->hosts->entries[routes->silos[i]]);
     }
 
     *out = made;

@@ -45,7 +45,7 @@ static bool is_same_state(const struct placement_state *a, const struct placemen
  * must be equal, because results show them. */
 static bool is_same_host(const struct type_host *a, const struct type_host *b)
 {
-    return a->silo == b->silo && strcmp(a->version->version, b->version->version) == 0;
+    return a->silo == b->silo && strcmp(a->version, b->version) == 0;
 }
 
 /* Compares the members that is_same_host does not cover. */
@@ -61,25 +61,28 @@ static bool is_same_candidate(const struct placement_candidate *a, const struct 
            a->schema.reads_max == b->schema.reads_max && a->schema.writes == b->schema.writes;
 }
 
-/* Spares and groups need no comparison, because a table derives them from its candidates and its state. */
-bool tables_have_same_routes(const struct type_table *a, const struct type_table *b, const qvt_find_request *request)
+static bool are_same_hosts(const struct host_list *a, const struct host_list *b, const qvt_find_request *request)
 {
     if (a == b) {
         return true;
     }
-    if (a->slots != NULL || b->slots != NULL || a->count != b->count) {
-        return false;
-    }
-    if (!are_same_rules(&a->rules, &b->rules) ||
-        !is_same_state(rollout_state_placement(a->state), rollout_state_placement(b->state))) {
+    if (a->count != b->count) {
         return false;
     }
 
     for (uint32_t i = 0; i < a->count; i++) {
-        if (!is_same_host(&a->hosts[i], &b->hosts[i]) ||
+        if (!is_same_host(&a->entries[i], &b->entries[i]) ||
             !is_same_candidate(&a->candidates[i], &b->candidates[i], request)) {
             return false;
         }
     }
     return true;
+}
+
+/* Spares and groups need no comparison, because they follow from the candidates and the state. */
+bool tables_have_same_routes(const struct type_table *a, const struct type_table *b, const qvt_find_request *request)
+{
+    return (a->slots != NULL) == (b->slots != NULL) && are_same_rules(&a->rules, &b->rules) &&
+           is_same_state(rollout_state_placement(a->state), rollout_state_placement(b->state)) &&
+           are_same_hosts(a->hosts, b->hosts, request);
 }

@@ -17,11 +17,11 @@ static bool is_new(const struct placement_build *build)
     return build != NULL && (build->is_target || build->standing != STANDING_PROVEN);
 }
 
-static struct new_builds find_new_builds(const struct type_table *table)
+static struct new_builds find_new_builds(const struct host_list *hosts)
 {
     struct new_builds builds = {.lowest_schema = UINT32_MAX};
-    for (uint32_t i = 0; i < table->count; i++) {
-        const struct placement_candidate *silo = &table->candidates[i];
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        const struct placement_candidate *silo = &hosts->candidates[i];
         if (!is_new(silo->build) || silo->build->slots == 0) {
             continue;
         }
@@ -46,25 +46,21 @@ static bool reads_states_of(const struct placement_candidate *silo, const struct
            state_schema_reads(&silo->schema, builds->highest_schema);
 }
 
-qvt_status spares_add(struct type_table *table)
+qvt_status spares_add(struct host_list *hosts)
 {
-    if (table->slots != NULL) {
-        return QVT_OK;
-    }
-
-    const struct new_builds builds = find_new_builds(table);
+    const struct new_builds builds = find_new_builds(hosts);
     if (!builds.exist || builds.may_be_one_way) {
         return QVT_OK;
     }
 
-    table->spares = malloc(table->count * sizeof *table->spares);
-    if (table->spares == NULL) {
+    hosts->spares = malloc(hosts->count * sizeof *hosts->spares);
+    if (hosts->spares == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    for (uint32_t i = 0; i < table->count; i++) {
-        struct placement_candidate *silo = &table->spares[i];
-        *silo = table->candidates[i];
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        struct placement_candidate *silo = &hosts->spares[i];
+        *silo = hosts->candidates[i];
         if (silo->status == SILO_STATUS_ACTIVE && (is_new(silo->build) || !reads_states_of(silo, &builds))) {
             silo->status = SILO_STATUS_UNSPECIFIED;
         }

@@ -3,10 +3,10 @@
 #ifndef QVT_CLIENT_LIB_CACHE_SPARES_H
 #define QVT_CLIENT_LIB_CACHE_SPARES_H
 
-#include "client/lib/cache/type_table.h"
+#include "client/lib/cache/host_list.h"
 
-/* Sets table->spares, after the new table has got its homes. They stay NULL if the type has homes, if no new build has
- * actors, or if a rollout may be one-way. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status spares_add(struct type_table *table);
+/* Sets hosts->spares, after the new list has got all its hosts. They stay NULL if no new build has actors, or if a
+ * rollout may be one-way. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status spares_add(struct host_list *hosts);
 
 #endif

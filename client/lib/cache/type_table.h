@@ -6,8 +6,7 @@
 #include <stdatomic.h>
 
 #include "qvt/find.h"
-#include "client/lib/cache/cached_service.h"
-#include "client/lib/cache/cached_silo.h"
+#include "client/lib/cache/host_list.h"
 #include "client/lib/cache/readers.h"
 #include "client/lib/codec/watch_message.h"
 #include "rules/placement.h"
@@ -35,29 +34,17 @@ static inline const struct placement_state *rollout_state_placement(const struct
     return state == NULL ? NULL : &state->placement;
 }
 
-struct type_host {
-    struct cached_silo *silo;
-    const qvt_actor_version *version;
-};
-
-/* Describes the host as a result of a find shows it. The texts are borrowed from the host. */
-qvt_found_silo type_host_show(const struct type_host *host);
-
 struct type_slot {
     qvt_home home;        /* as a find shows it, but is_here is false */
-    uint32_t host;        /* the index of the holder; type_table.count: there is no such silo */
+    uint32_t host;        /* the index of the holder; host_list.count: there is no such silo */
     uint64_t target_term; /* 0: the slot is not moving */
 };
 
-/* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
 struct type_table {
     _Atomic(uint32_t) refs;
     struct retired_object retired_object;
     const char *actor_type;
-    struct placement_candidate *candidates;
-    struct placement_candidate *spares; /* the candidates again, but only spares are active (spares.h); may be NULL */
-    struct type_host *hosts;
-    uint32_t count;
+    struct host_list *hosts; /* with one reference */
     struct placement_rules rules;
     struct rollout_state *state;     /* NULL: none; with one reference */
     struct type_slot *slots;         /* HOME_SLOTS; NULL: the type has no homes */
@@ -67,21 +54,16 @@ struct type_table {
     struct type_rollout rollout;     /* only a client with on_snapshot learns this */
 };
 
-/* A silo of the type, and the index of the type in the silo's versions. */
-struct type_member {
-    struct cached_silo *silo;
-    uint32_t version;
-    const struct placement_build *build; /* NULL: the silo belongs to no service; set just before a table is made */
-};
-
-/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts.
- * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type,
-                                         const struct type_member *members, uint32_t count,
+/* A table with one reference and without a state. It takes its own reference to the hosts. Name and rules are copied,
+ * with their texts. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type, struct host_list *hosts,
                                          const struct placement_rules *rules);
 
-/* The index of the host with this incarnation. table->count: there is none. */
-uint32_t type_table_find_incarnation(const struct type_table *table, uint64_t incarnation);
+/* A type with homes has no spares, even if it shares its host list with a type that has some. */
+static inline bool type_table_has_spares(const struct type_table *table)
+{
+    return table->slots == NULL && table->hosts->spares != NULL;
+}
 
 /* Gives a new table its slots. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS]);
@@ -94,5 +76,8 @@ void rules_copy_texts(struct placement_rules *rules, char *texts);
 
 struct type_table *type_table_ref(struct type_table *table);
 void type_table_unref(struct type_table *table); /* any thread; NULL is fine */
+
+/* Moves one reference to the list, which drops it when no reader can see the table any more. */
+void type_table_retire(struct type_table *table, struct retire_list *list);
 
 #endif

@@ -92,14 +92,14 @@ static qvt_status place(struct found_silos **out, const struct local_cluster *cl
                         const struct pick_options *pick, qvt_error *error)
 {
     struct cached_cluster cached;
-    struct type_table *none;
+    struct retire_list none = {NULL}; /* the cluster has no table yet, so none is replaced */
     cached_cluster_init(&cached);
     cached.is_local = true;
 
     qvt_status status = fill_cached_cluster(&cached, cluster, find->actor_type);
     struct cached_type *type = cached_cluster_type(&cached, find->actor_type);
     if (status == QVT_OK) {
-        status = cached_cluster_refresh(&cached, type, &none);
+        status = cached_cluster_refresh(&cached, &none);
     }
     if (status == QVT_OK && pick->is_on) {
         status = found_silos_pick(out, type->table, find, pick->slot, 0, error);

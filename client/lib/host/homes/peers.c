@@ -155,22 +155,23 @@ void peers_give_back(void *data, const qvt_returned_message *message, uint64_t h
         return;
     }
 
-    struct type_host host = {NULL, NULL};
+    struct cached_silo *silo = NULL;
     pthread_mutex_lock(&homes->peers_lock);
     const struct peer *peer = peers_find(homes, holder);
     if (peer != NULL && !peer->cached->is_displaced) {
-        host.silo = cached_silo_ref(peer->cached);
+        silo = cached_silo_ref(peer->cached);
     }
     pthread_mutex_unlock(&homes->peers_lock);
 
-    if (host.silo != NULL) {
-        host.version = version_in(host.silo->versions->set, message->actor_type);
+    const qvt_actor_version *version = NULL;
+    if (silo != NULL) {
+        version = version_in(silo->versions->set, message->actor_type);
     }
-    if (host.version != NULL) {
-        found = type_host_show(&host);
+    if (version != NULL) {
+        found = type_host_show(&(struct type_host){silo, version->version});
         returned.holder = &found;
     }
 
     homes->options.on_returned(homes->options.data, &returned);
-    cached_silo_unref(host.silo);
+    cached_silo_unref(silo);
 }

@@ -29,10 +29,14 @@ static const char *const builds[] = {"", "f00d", "0a1b"};
 static const char *const service_types[] = {"Order=1.0.0 Cart=v01.0", "Order=2.0.0-rc.1 Cart=1.0",
                                             "Cart=1.1.0 Invoice=3"};
 
-static bool has_services;
+/* Order and Cart have the same members. So they share a host list, unless a silo gives one a fingerprint or schema. */
+static const char *const like_types[] = {"Order=1.0.0 Cart=1.0.0", "Order=1.1.0 Cart=1.1.0 Invoice=3", "Invoice=3"};
+
+static bool has_services, has_like_types;
 static uint64_t state;
-static unsigned by_build;       /* finds for an actor whose first silo has a build with a part of the slots */
-static unsigned started, moved; /* rollouts; answers with silos of another version than the actor's */
+static unsigned by_build;          /* finds for an actor whose first silo has a build with a part of the slots */
+static unsigned with_shared_hosts; /* changes after which Order and Cart share a host list */
+static unsigned started, moved;    /* rollouts; answers with silos of another version than the actor's */
 
 static uint32_t pick(uint32_t below)
 {
@@ -68,12 +72,18 @@ static void register_silo(struct scene *scene, const char *id)
     some_types(list, sizeof list);
     given_silo(&given, id);
     given_instance(&given, (uint8_t)(1 + pick(3)));
-    given_types(&given, has_services ? PICK(service_types) : list);
+    if (has_like_types) {
+        given_types(&given, PICK(like_types));
+    } else {
+        given_types(&given, has_services ? PICK(service_types) : list);
+    }
     if (has_services && pick(4) > 0) {
         given.silo.service = text(PICK(services));
         given.silo.build_id = text(PICK(builds));
     }
-    for (size_t i = 0; i < given.versions.count; i++) {
+
+    const bool is_plain = has_like_types && pick(16) > 0;
+    for (size_t i = 0; !is_plain && i < given.versions.count; i++) {
         Quark__Version__V1__AssemblyVersionInfo *info = &given.versions.info[i];
         if (pick(3) == 0) {
             info->_contract_fingerprint_case =
@@ -194,12 +204,10 @@ static uint64_t follow(struct cached_cluster *cached, const struct scene *scene,
         buf_deinit(&bytes);
     }
     arena_deinit(&arena);
-    while (!list_is_empty(&cached->dirty)) {
-        struct type_table *old;
-        struct cached_type *type = LIST_ENTRY(cached->dirty.next, struct cached_type, dirty);
-        EXPECT_EQUAL_FATAL(cached_cluster_refresh(cached, type, &old), QVT_OK);
-        type_table_unref(old);
-    }
+
+    struct retire_list replaced = {NULL};
+    EXPECT_EQUAL_FATAL(cached_cluster_refresh(cached, &replaced), QVT_OK);
+    retire_abandon(&replaced);
     return seen;
 }
 
@@ -394,6 +402,8 @@ static void compare_answers(unsigned cases)
         if (i % CASES_A_CHANGE == 0) {
             change_something(&scene);
             seen = follow(&cached, &scene, seen);
+            with_shared_hosts +=
+                cached_cluster_type(&cached, "Order")->hosts == cached_cluster_type(&cached, "Cart")->hosts;
         }
 
         ask_at_random(&request);
@@ -431,5 +441,18 @@ static void the_answers_are_the_same_with_services(void)
     EXPECT_COMPARE(by_build, >, 100);
 }
 
+static void the_answers_are_the_same_if_types_share_a_host_list(void)
+{
+    enum { CHANGES = CASES / 4 / CASES_A_CHANGE };
+    has_services = has_like_types = true;
+    with_shared_hosts = 0;
+    compare_answers(CASES / 4);
+    has_services = has_like_types = false;
+
+    EXPECT_COMPARE(with_shared_hosts, >, CHANGES / 10);
+    EXPECT_COMPARE(with_shared_hosts, <, CHANGES);
+}
+
 SUITE_MAIN("client/same_answer", SUITE_CASE(same_query_same_position_same_answer),
-           SUITE_CASE(the_answers_are_the_same_with_services))
+           SUITE_CASE(the_answers_are_the_same_with_services),
+           SUITE_CASE(the_answers_are_the_same_if_types_share_a_host_list))

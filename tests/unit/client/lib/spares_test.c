@@ -5,6 +5,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/lib/cache/type_table.h"
 #include "tests/support/suite.h"
 
 enum { OLD, NEW, REJECTED, SILOS };
@@ -12,7 +13,7 @@ enum { OLD, NEW, REJECTED, SILOS };
 static struct cached_service service;
 static struct placement_build builds[SILOS];
 static struct placement_candidate silos[SILOS];
-static struct type_table table;
+static struct host_list hosts;
 
 static void begin(void)
 {
@@ -24,20 +25,20 @@ static void begin(void)
     for (size_t i = 0; i < SILOS; i++) {
         silos[i] = (struct placement_candidate){.build = &builds[i], .status = SILO_STATUS_ACTIVE};
     }
-    table = (struct type_table){.candidates = silos, .count = SILOS};
+    hosts = (struct host_list){.candidates = silos, .count = SILOS};
 }
 
 /* A bit for each silo that is a spare. */
 static unsigned find_spares(void)
 {
     unsigned spares = 0;
-    EXPECT_EQUAL(spares_add(&table), QVT_OK);
-    for (unsigned i = 0; table.spares != NULL && i < SILOS; i++) {
-        spares |= (unsigned)(table.spares[i].status == SILO_STATUS_ACTIVE) << i;
+    EXPECT_EQUAL(spares_add(&hosts), QVT_OK);
+    for (unsigned i = 0; hosts.spares != NULL && i < SILOS; i++) {
+        spares |= (unsigned)(hosts.spares[i].status == SILO_STATUS_ACTIVE) << i;
     }
 
-    free(table.spares);
-    table.spares = NULL;
+    free(hosts.spares);
+    hosts.spares = NULL;
     return spares;
 }
 
@@ -65,9 +66,13 @@ static void without_a_rollout_only_an_overflow_has_spares(void)
 static void homes_and_one_way_rollouts_have_no_spares(void)
 {
     struct type_slot slot = {.host = 0};
+    struct type_table table = {.hosts = &hosts};
     begin();
+    EXPECT_EQUAL(spares_add(&hosts), QVT_OK);
+    CU_ASSERT(type_table_has_spares(&table));
     table.slots = &slot;
-    EXPECT_EQUAL(find_spares(), 0);
+    CU_ASSERT_FALSE(type_table_has_spares(&table));
+    free(hosts.spares);
 
     begin();
     service.may_be_one_way = true;
