@@ -160,6 +160,7 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     channel.on_state = on_channel_state;
     channel.data = client;
     channel.user_agent = "libqvt";
+    channel.max_message_bytes = CHANNEL_ANSWER_BYTES_MAX;
     channel.connect_timeout_ms = options->connect_timeout_ms;
     channel.backoff_max_ms = options->reconnect_max_ms;
     channel.backoff_first_ms = min_u32(options->reconnect_max_ms, RECONNECT_FIRST_MS);

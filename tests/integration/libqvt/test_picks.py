@@ -6,6 +6,8 @@ import os
 import subprocess
 from pathlib import Path
 
+import grpc
+
 from imports import harness
 import homes_case
 from example_routes import silos_of
@@ -166,6 +168,25 @@ class Picks(homes_case.HomesCase):
         check = server.curl("POST", "/v1/stop-check", {"siloIds": ["a"]})
         self.assertIn("without-id", check.body)
         self.assertIn("with-id", check.body)
+
+    def test_the_library_takes_an_answer_above_4_mib(self):
+        """An explained pick names each silo that it drops, with its version."""
+        server = self.serve()
+        stub = server.stub()
+        silo = pb.SiloInfo(address="dropped", lease_ttl={"seconds": 600})
+        silo.actor_type_versions["Cart"].version = "2.0.0-" + "x" * 120
+        for first in range(1, 17000, 100):
+            calls = []
+            for number in range(first, first + 100):
+                silo.silo_id, silo.port = f"{number:0128}", number
+                calls.append(stub.RegisterSilo.future(pb.RegisterSiloRequest(silo=silo)))
+            for call in calls:
+                call.result()
+        register(server, "a")
+
+        with self.assertRaisesRegex(grpc.RpcError, "larger than max"):
+            pick(server, "x", version="1.0.0", explain=True)
+        self.assertEqual([["a"]], pick_in_c(server, ["x"], "1.0.0", "explained"))
 
 
 if __name__ == "__main__":
