@@ -207,25 +207,34 @@ static size_t count_records(const struct change *change)
     return count;
 }
 
+/* What all lines of one change have in common. */
+struct logged_change {
+    const struct log *log;
+    const char *cluster;
+    const struct change *change;
+    const struct api_caller *caller;
+    size_t records;
+};
+
 /* image NULL: the record with this key was deleted. */
-static void write_line(const struct log *log, const char *cluster, const struct change *change,
-                       const struct api_caller *caller, qvt_slice key, struct image *image)
+static void write_line(const struct logged_change *logged, qvt_slice key, struct image *image)
 {
+    const struct change *change = logged->change;
     char types[TYPES_MAX] = "";
     struct line line = {.count = 0};
-    add_field(&line, log_text("cluster", cluster));
+    add_field(&line, log_text("cluster", logged->cluster));
     add_field(&line, log_uint("revision", change->position.revision));
     add_field(&line, log_slice("key", key));
-    add_field(&line, log_uint("records", count_records(change)));
+    add_field(&line, log_uint("records", logged->records));
 
     if (image != NULL) {
         add_silo(&line, image, types);
     } else {
         add_rollout(&line, change, key, types);
     }
-    add_writer(&line, change, caller);
+    add_writer(&line, change, logged->caller);
 
-    log_event(log, level_of(change), EVENTS[event_of(change)].name, line.fields, line.count);
+    log_event(logged->log, level_of(change), EVENTS[event_of(change)].name, line.fields, line.count);
 }
 
 /* A change of silos may also put a setting, which is of no interest. */
@@ -234,17 +243,17 @@ static bool has_line(uint32_t kind)
     return kind == RECORD_KIND_SILO || kind == RECORD_KIND_POLICY;
 }
 
-static void write_each(const struct log *log, const char *cluster, const struct change *change,
-                       const struct api_caller *caller)
+static void write_each(const struct logged_change *logged)
 {
+    const struct change *change = logged->change;
     for (size_t i = 0; i < change->put_count; i++) {
         if (has_line(image_kind(change->puts[i]))) {
-            write_line(log, cluster, change, caller, image_key(change->puts[i]), change->puts[i]);
+            write_line(logged, image_key(change->puts[i]), change->puts[i]);
         }
     }
     for (size_t i = 0; i < change->delete_count; i++) {
         if (has_line(change->deletes[i].kind)) {
-            write_line(log, cluster, change, caller, change->deletes[i].key, NULL);
+            write_line(logged, change->deletes[i].key, NULL);
         }
     }
 }
@@ -252,8 +261,9 @@ static void write_each(const struct log *log, const char *cluster, const struct 
 static void write_change(const struct log *log, const char *cluster, const struct change *change,
                          const struct api_caller *caller)
 {
+    const struct logged_change logged = {log, cluster, change, caller, count_records(change)};
     if (EVENTS[event_of(change)].each) {
-        write_each(log, cluster, change, caller);
+        write_each(&logged);
         return;
     }
 
@@ -264,7 +274,7 @@ static void write_change(const struct log *log, const char *cluster, const struc
     } else if (change->delete_count > 0) {
         key = change->deletes[0].key;
     }
-    write_line(log, cluster, change, caller, key, NULL);
+    write_line(&logged, key, NULL);
 }
 
 /* The tracker warns of an odd service name, because not every client does. */
