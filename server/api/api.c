@@ -498,7 +498,6 @@ qvt_status api_new(struct api **out, const struct api_options *options)
     route_waits_init(&api->route_waits);
     list_init(&api->touched);
     list_init(&api->turning);
-    list_init(&api->filters);
     list_init(&api->cluster_lists);
 
     qvt_status status = mirror_new(&api->empty, &options->limits);
@@ -521,6 +520,7 @@ static void free_api(struct api *api)
 
     mirror_free(api->empty);
     answer_cache_deinit(&api->cache);
+    watch_filters_deinit(&api->filters);
     buf_deinit(&api->candidates);
     buf_deinit(&api->scratch);
     buf_deinit(&api->page_token);

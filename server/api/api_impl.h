@@ -13,6 +13,7 @@
 #include "server/api/deletions.h"
 #include "server/api/encode.h"
 #include "server/api/api.h"
+#include "server/api/watch/filter.h"
 #include "base/deadlines.h"
 #include "server/control/controller.h"
 
@@ -62,10 +63,11 @@ struct cluster {
 
     struct list claim_streams; /* the heartbeat streams that get new claims at once */
 
-    struct list watchers; /* struct watcher.in_cluster */
-    int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
-    bool has_changed;     /* there are changes that the watchers were not offered yet */
-    uint64_t round;       /* how often changes were offered to all watchers */
+    struct list watchers;     /* struct watcher.in_cluster */
+    struct list new_watchers; /* those that have had no offer of changes yet; struct watcher.in_new */
+    int64_t left_us;          /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
+    bool has_changed;         /* there are changes that the watchers were not offered yet */
+    uint64_t round;           /* how often changes were offered to all watchers */
 };
 
 /* The text form of a position. All zero: that of a cluster that nobody created, which has none. */
@@ -123,7 +125,7 @@ struct api {
     struct route_waits route_waits;
 
     struct list ticking; /* struct watcher.in_api */
-    struct list filters; /* struct watch_filter */
+    struct watch_filters filters;
 
     struct list cluster_lists; /* calls of ListClusters that wait for the store */
     uint64_t listings;         /* how often the store was asked for its clusters */

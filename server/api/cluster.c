@@ -233,6 +233,7 @@ static struct cluster *add_cluster(struct api *api, const char *name, bool liste
     cluster->known_empty = !listed || api->listed;
     snprintf(cluster->name, sizeof(cluster->name), "%s", name);
     list_init(&cluster->watchers);
+    list_init(&cluster->new_watchers);
     list_init(&cluster->claim_streams);
     list_init(&cluster->waiting);
     list_init(&cluster->touched);

@@ -14,9 +14,9 @@
 #include "base/check.h"
 #include "rules/homes/home.h"
 #include "server/record/silo_view.h"
+#include "server/record/table.h"
 
-/* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs
- * no more than its watch does anyway, and always fits. */
+/* A small filter costs no more than its watch does anyway, and always fits. */
 enum { SMALL_BYTES = 4 << 10, LARGE_BYTES = 256 << 10, ROOM_BYTES = 32 << 20 };
 
 static uint32_t read_kinds(const struct watch_query *query)
@@ -66,8 +66,21 @@ static struct watch_filter *make_filter(const struct watch_query *query)
     return filter;
 }
 
-static bool is_equal(const struct watch_filter *a, const struct watch_filter *b)
+/* The names must be sorted. */
+static uint64_t hash_filter(const struct watch_filter *filter)
 {
+    uint64_t hash = filter->kinds;
+    for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
+        for (size_t i = 0; i < filter->names[kind].count; i++) {
+            hash = table_hash(filter->names[kind].entries[i], hash + kind);
+        }
+    }
+    return hash;
+}
+
+static bool is_equal(const void *known, const void *wanted)
+{
+    const struct watch_filter *a = known, *b = wanted;
     if (a->kinds != b->kinds) {
         return false;
     }
@@ -85,23 +98,25 @@ static bool is_equal(const struct watch_filter *a, const struct watch_filter *b)
     return true;
 }
 
-static bool has_room(const struct list *filters, const struct watch_filter *filter)
+static enum watch_filter_size size_of(const struct watch_filter *filter)
 {
-    size_t bytes = 0;
-    for (struct list *node = filters->next; filter->bytes > SMALL_BYTES && node != filters; node = node->next) {
-        size_t other = LIST_ENTRY(node, struct watch_filter, in_api)->bytes;
-        if (other > SMALL_BYTES && (other > LARGE_BYTES) == (filter->bytes > LARGE_BYTES)) {
-            bytes += other;
-        }
+    if (filter->bytes <= SMALL_BYTES) {
+        return WATCH_FILTER_SMALL;
     }
-    return bytes < ROOM_BYTES;
+    return filter->bytes <= LARGE_BYTES ? WATCH_FILTER_MEDIUM : WATCH_FILTER_LARGE;
 }
 
-qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, const struct watch_query *query,
+static bool has_room(const struct watch_filters *filters, const struct watch_filter *filter)
+{
+    return size_of(filter) == WATCH_FILTER_SMALL || filters->bytes[size_of(filter)] < ROOM_BYTES;
+}
+
+qvt_status watch_filter_get(struct watch_filter **out, struct watch_filters *filters, const struct watch_query *query,
                             qvt_error *error)
 {
     struct watch_filter *filter = make_filter(query);
-    if (filter == NULL) {
+    if (filter == NULL || table_reserve(&filters->by_hash, 1) != QVT_OK) {
+        free(filter);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
     }
 
@@ -114,14 +129,13 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
         watch_names_sort(&filter->names[kind]);
     }
 
-    for (struct list *node = filters->next; node != filters; node = node->next) {
-        struct watch_filter *known = LIST_ENTRY(node, struct watch_filter, in_api);
-        if (is_equal(known, filter)) {
-            free(filter);
-            known->refs++;
-            *out = known;
-            return QVT_OK;
-        }
+    filter->hash = hash_filter(filter);
+    struct watch_filter *known = table_find(&filters->by_hash, filter->hash, is_equal, filter);
+    if (known != NULL) {
+        free(filter);
+        known->refs++;
+        *out = known;
+        return QVT_OK;
     }
 
     if (!has_room(filters, filter)) {
@@ -131,12 +145,13 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
                              ROOM_BYTES >> 20);
     }
 
-    list_push_back(filters, &filter->in_api);
+    table_add(&filters->by_hash, filter->hash, filter);
+    filters->bytes[size_of(filter)] += filter->bytes;
     *out = filter;
     return QVT_OK;
 }
 
-void watch_filter_unref(struct watch_filter *filter)
+void watch_filter_unref(struct watch_filters *filters, struct watch_filter *filter)
 {
     if (--filter->refs > 0) {
         return;
@@ -145,8 +160,16 @@ void watch_filter_unref(struct watch_filter *filter)
     for (size_t i = 0; i < WATCH_FILTER_FORMATS; i++) {
         qvt_blob_unref(filter->messages[i].message);
     }
-    list_remove(&filter->in_api);
+
+    table_remove(&filters->by_hash, filter->hash, filter);
+    filters->bytes[size_of(filter)] -= filter->bytes;
     free(filter);
+}
+
+void watch_filters_deinit(struct watch_filters *filters)
+{
+    QVT_ASSERT(filters->by_hash.count == 0);
+    table_deinit(&filters->by_hash);
 }
 
 static bool is_by_type(const struct watch_filter *filter)

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_API_WATCH_FILTER_H
 #define QVT_SERVER_API_WATCH_FILTER_H
 
-#include "base/list.h"
+#include "base/table.h"
 #include "qvt/blob.h"
 #include "qvt/error.h"
 #include "rules/watch_names.h"
@@ -20,9 +20,21 @@ struct watch_filter_message {
     qvt_blob *message;
 };
 
-/* Invariant: in the API's list of filters while refs > 0. */
+/* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. */
+enum watch_filter_size { WATCH_FILTER_SMALL, WATCH_FILTER_MEDIUM, WATCH_FILTER_LARGE, WATCH_FILTER_SIZES };
+
+/* All filters of an API. Start from {0}. */
+struct watch_filters {
+    struct table by_hash;
+    size_t bytes[WATCH_FILTER_SIZES]; /* the sum of watch_filter.bytes for each size */
+};
+
+/* No filter may be left. */
+void watch_filters_deinit(struct watch_filters *filters);
+
+/* Invariant: in the API's filters while refs > 0. */
 struct watch_filter {
-    struct list in_api;
+    uint64_t hash; /* of the kinds and the sorted names */
     uint32_t refs;
     size_t bytes;   /* the memory that the names take */
     uint32_t kinds; /* records of upgrades (record_is_for_upgrades) that the watchers know: 1 << kind */
@@ -34,9 +46,9 @@ struct watch_filter {
 /* Returns a new reference to the filter for the query. An equal filter in `filters` is shared. INVALID_ARGUMENT: there
  * are too many entries, or one is no actor type or silo id. RESOURCE_EXHAUSTED: other large filters take all room.
  * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct list *filters,
+QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct watch_filters *filters,
                                            const struct watch_query *query, qvt_error *error);
-void watch_filter_unref(struct watch_filter *filter);
+void watch_filter_unref(struct watch_filters *filters, struct watch_filter *filter);
 
 /* Whether the watchers get a record as a put, as a delete, or not at all. image NULL: the record was deleted. had_type:
  * the silo may have had an actor type that the watchers ask for. */

@@ -50,6 +50,28 @@ static void watchers_with_the_same_filter_share_the_encoding(void)
     fixture_close(&fixture);
 }
 
+static void a_new_watcher_starts_without_a_round_through_the_others(void)
+{
+    struct fake_watch old = {.room = 100};
+    struct fake_watch new = {.room = 100};
+    fixture_open(&fixture, NULL);
+    (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &old, "", NULL, NULL), QVT_OK);
+    const uint64_t round = watcher_cluster(old.watcher)->round;
+
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &new, "", NULL, NULL), QVT_OK);
+    EXPECT_TEXT(new.events, "RrE");
+    EXPECT_EQUAL(watcher_cluster(old.watcher)->round, round);
+
+    (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+    EXPECT_TEXT(old.events, "RrEc");
+    EXPECT_TEXT(new.events, "RrEc");
+
+    watcher_free(old.watcher);
+    watcher_free(new.watcher);
+    fixture_close(&fixture);
+}
+
 static void a_full_sink_delays_its_watcher_and_loses_no_event(void)
 {
     struct fake_watch watch = {.room = 3};
@@ -403,6 +425,7 @@ static void an_interrupted_walk_restarts_even_if_the_requested_position_exists_b
 SUITE_MAIN("server/api/watch", SUITE_CASE(an_interrupted_walk_restarts_even_if_the_requested_position_exists_by_then),
            SUITE_CASE(a_position_older_than_the_history_gets_a_walk_even_without_new_changes),
            SUITE_CASE(a_watcher_walks_then_sees_changes), SUITE_CASE(watchers_with_the_same_filter_share_the_encoding),
+           SUITE_CASE(a_new_watcher_starts_without_a_round_through_the_others),
            SUITE_CASE(a_full_sink_delays_its_watcher_and_loses_no_event),
            SUITE_CASE(a_watcher_that_falls_behind_the_history_walks_again),
            SUITE_CASE(a_change_during_a_walk_is_sent_before_the_walk_ends),
