@@ -137,6 +137,7 @@ qvt_status silo_view_parse(struct mirror_silo *out, struct image *image)
         .etag = info.etag,
         .displaced_by = info.displaced_by,
         .versions = info.actor_type_versions.bytes,
+        .labels = info.labels.bytes,
         .incarnation = info.incarnation,
         .mod_revision = info.mod_revision,
         .address_hash = silo_address_hash(info.address, info.port),
@@ -193,7 +194,7 @@ qvt_slice silo_view_team_name(const struct mirror_silo *silo)
 
 bool silo_view_has_label(const struct mirror_silo *silo, const char *name)
 {
-    qvt_slice rest = image_value(silo->image), key, value;
+    qvt_slice rest = silo->labels, key, value;
     while (silo_info_next_labels(&rest, &key, &value)) {
         if (qvt_slice_equal(key, qvt_slice_text(name))) {
             return true;

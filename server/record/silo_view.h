@@ -30,6 +30,7 @@ struct mirror_silo {
     /* The encoded actor_type_versions, from the first to the last entry; empty: none. Equal bytes mean equal
      * versions. */
     qvt_slice versions;
+    qvt_slice labels; /* the encoded labels, from the first to the last entry; empty: none */
     uint64_t incarnation;
     uint64_t mod_revision;
     uint64_t address_hash; /* covers address and port, however they were written; 0: none */

@@ -302,6 +302,12 @@ static bool must_move(const struct slot_plan *plan, uint32_t slot)
         return false;
     }
 
+    /* No silo is better than a holder of the wanted rank. */
+    const struct home_silo *silos = plan->input->silos;
+    if (role == HOME_TAKES && silos[plan->holders[slot]].rank == plan->wanted[slot]) {
+        return false;
+    }
+
     uint32_t best = best_taker(plan, slot);
     if (best == NOBODY) {
         return false;
@@ -309,8 +315,6 @@ static bool must_move(const struct slot_plan *plan, uint32_t slot)
     if (role != HOME_TAKES) {
         return true;
     }
-
-    const struct home_silo *silos = plan->input->silos;
     return cost_of(&silos[best], plan->wanted[slot]) < cost_of(&silos[plan->holders[slot]], plan->wanted[slot]);
 }
 
@@ -412,6 +416,22 @@ static uint32_t richest_block(const struct slot_plan *plan, uint32_t load)
     return best;
 }
 
+static bool accepts_gifts(const struct slot_plan *plan, uint32_t taker)
+{
+    return !plan->input->silos[taker].is_waiting && !is_unhealthy(plan, taker);
+}
+
+/* Whether any silo that accepts gifts has at least two slots fewer than this load. */
+static bool has_emptier_silo(const struct slot_plan *plan, uint32_t load)
+{
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        if (plan->tallies[plan->takers[i]].load + 1 < load && accepts_gifts(plan, plan->takers[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The emptiest silo of the source silo's rank, if it has at least two slots fewer; else NOBODY. */
 static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t source)
 {
@@ -421,8 +441,8 @@ static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t source)
 
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
-        if (plan->tallies[taker].load < below && silos[taker].rank == silos[source].rank && !silos[taker].is_waiting &&
-            !is_unhealthy(plan, taker) && home_plan_may_give(plan->input, &silos[source], &silos[taker])) {
+        if (plan->tallies[taker].load < below && silos[taker].rank == silos[source].rank &&
+            accepts_gifts(plan, taker) && home_plan_may_give(plan->input, &silos[source], &silos[taker])) {
             best = taker;
             below = plan->tallies[taker].load;
         }
@@ -437,6 +457,10 @@ static uint32_t list_gifts(struct slot_plan *plan)
     uint32_t count = 0;
     for (uint32_t source = fullest_source(plan); source != NOBODY; source = fullest_source(plan)) {
         struct slot_tally *tally = &plan->tallies[source];
+        if (!has_emptier_silo(plan, tally->load)) {
+            break; /* no other source is fuller, so none of them finds a taker */
+        }
+
         uint32_t taker = emptiest_peer(plan, source);
         if (taker == NOBODY) {
             tally->spare = 0;
