@@ -247,11 +247,13 @@ static bool sets_count_their_silos(const struct mirror *mirror)
     const struct version_set *set;
     for (size_t cursor = 0; (set = table_next(&mirror->index.sets, &cursor)) != NULL;) {
         struct build_silos found = {.living = 0};
+        uint32_t claims = 0;
         for (uint32_t i = 0; i < set->member_count; i++) {
             silo_count_in(&found, &set->members[i]->view, true);
+            claims += set->members[i]->view.has_claim;
         }
 
-        if (memcmp(&found, &set->silos, sizeof found) != 0) {
+        if (memcmp(&found, &set->silos, sizeof found) != 0 || claims != set->claims) {
             return false;
         }
     }

@@ -120,6 +120,9 @@ static void count_in_set(const struct silo *silo, bool add)
 {
     if (silo->set != NULL) {
         silo_count_in(&silo->set->silos, &silo->view, add);
+        if (silo->view.has_claim) {
+            silo->set->claims += add ? 1u : UINT32_MAX; /* unsigned minus one */
+        }
         version_set_update_running(silo->set);
         silo->set->started_us = later_of(silo->set->started_us, silo->view.started_at_us);
     }

@@ -87,6 +87,7 @@ struct version_set {
     uint32_t member_capacity;
     uint32_t reserved; /* members that an apply in progress may add */
     struct build_silos silos;
+    uint32_t claims;         /* members whose records have a claim (server/record/silo_claim.h) */
     int64_t started_us;      /* when the youngest of all its members started */
     struct silo_build build; /* its texts lie behind `types` */
     uint64_t build_key;      /* rules/rollouts/build_key.h */
