@@ -300,6 +300,44 @@ def silo_rows(bench: Any, work: Path, count: int, rows: list[tuple[str, float]])
         one.stop()
 
 
+def service_registration(bench: Any, number: int) -> Any:
+    request = bench.messages.RegisterSiloRequest.FromString(
+        tracker.registration(tracker.named(tracker.silo_id(number), tracker.silo_body(bench.messages, 3))))
+    request.silo.service, request.silo.build_id = "shop", "9f8e7d6"
+    return request
+
+
+def claim_from_lost_store(bench: Any, work: Path) -> Any:
+    """The claim that the silos of a service bring back after a loss of data."""
+    one = start(bench, work)
+    try:
+        return one.call("RegisterSilo", service_registration(bench, 0), bench.messages.RegisterSiloResponse)[1].claim
+    finally:
+        one.stop()
+
+
+def service_row(bench: Any, work: Path, count: int, is_lost: bool, rows: list[tuple[str, float]]) -> None:
+    """What a registration costs in the first lease of a service, including the tracker's work after its answer."""
+    requests = [service_registration(bench, number) for number in range(count + TIMES)]
+    if is_lost:
+        claim = claim_from_lost_store(bench, work)
+        for request in requests:
+            request.claim.CopyFrom(claim)
+
+    one = start(bench, work)
+    try:
+        filling(bench, one, work, [request.SerializeToString() for request in requests[:count]])()
+        time.sleep(1)
+        before = one.server.cpu_us()
+        for request in requests[count:]:
+            one.call("RegisterSilo", request, bench.messages.RegisterSiloResponse)
+            time.sleep(0.3)
+        name = f"register, {count}, " + ("lost service" if is_lost else "new service")
+        rows.append((name, (one.server.cpu_us() - before) / TIMES / 1000))
+    finally:
+        one.stop()
+
+
 def wait_rows(bench: Any, work: Path, count: int, columns: list[str]) -> None:
     one = start(bench, work)
     try:
@@ -338,6 +376,8 @@ def run(bench: Any) -> list[str]:
     flood_rows(bench, work)
     for count in counts:
         silo_rows(bench, work, count, rows)
+        for is_lost in (False, True):
+            service_row(bench, work, count, is_lost, rows)
     for count in (100, 1000) if bench.quick else (100, 10000):
         cluster_row(bench, work, count, rows)
     table.print_title("how costs grow", "CPU ms")

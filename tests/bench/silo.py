@@ -53,7 +53,7 @@ def measure_reach(bench):
 
 
 def run(bench):
-    """Prints two tables; returns what did not run, as sentences."""
+    """Prints the tables; returns what did not run, as sentences."""
     rounds = range(1 if bench.quick else 3)
     qvtd = tracker.Tracker(bench.qvtd, bench.folder("silo"), bench.messages)
     try:
@@ -80,5 +80,5 @@ def run(bench):
     ]
     for name, value, digits, note in rows:
         table.print_row(name, COLUMNS, table.figure(value, digits), note=note)
-    many_types.print_table(bench)
+    many_types.print_tables(bench)
     return []
