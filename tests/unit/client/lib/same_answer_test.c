@@ -382,6 +382,18 @@ static void compare_picks(const struct cached_cluster *cached, qvt_find_request 
     found_silos_unref(all);
 }
 
+/* Whether Order and Cart share a host list. They may only if their members are equal. */
+static bool shares_hosts(const struct cached_cluster *cached)
+{
+    const struct cached_type *order = cached_cluster_type(cached, "Order");
+    const struct cached_type *cart = cached_cluster_type(cached, "Cart");
+    if (order->hosts != cart->hosts) {
+        return false;
+    }
+    CU_ASSERT_FATAL(type_members_equal(&order->members, &cart->members));
+    return true;
+}
+
 static void compare_answers(unsigned cases)
 {
     static char theirs[8192], ours[8192];
@@ -402,8 +414,7 @@ static void compare_answers(unsigned cases)
         if (i % CASES_A_CHANGE == 0) {
             change_something(&scene);
             seen = follow(&cached, &scene, seen);
-            with_shared_hosts +=
-                cached_cluster_type(&cached, "Order")->hosts == cached_cluster_type(&cached, "Cart")->hosts;
+            with_shared_hosts += shares_hosts(&cached);
         }
 
         ask_at_random(&request);
