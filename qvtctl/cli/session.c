@@ -19,7 +19,6 @@
 #include "base/secrets.h"
 #include "base/trace.h"
 #include "base/trim.h"
-#include "client/lib/core/channel.h"
 #include "client/lib/core/tracker_error.h"
 #include "qvtctl/cli/failover.h"
 #include "qvtctl/cli/output/report.h"
@@ -27,11 +26,12 @@
 #include "qvt/rpc/blocking.h"
 #include "qvt/rpc/message.h"
 #include "rpc/call/channel.h"
+#include "rules/message_size.h"
 
 /* An attempt to connect may take a third of --timeout, so that time is left for others. But it gets at least this. */
 enum { CONNECT_MIN_MS = 2000 };
 
-/* A list of many silos needs much memory. CHANNEL_ANSWER_BYTES_MAX already bounds the bytes on the wire. */
+/* A list of many silos needs much memory. MESSAGE_BYTES_MAX already bounds the bytes on the wire. */
 #define ANSWER_BUDGET_BYTES ((size_t)256 << 20)
 
 /* *out is NULL: cleartext. */
@@ -88,7 +88,7 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
     }
 
     options.user_agent = "qvtctl";
-    options.max_message_bytes = CHANNEL_ANSWER_BYTES_MAX;
+    options.max_message_bytes = MESSAGE_BYTES_MAX;
     options.metadata.entries = entries;
     if (header[0] != '\0') {
         entries[options.metadata.count++] =

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rules/message_size.h"
 #include "server/app/settings.h"
 #include "server/store/redis/redis.h"
 
@@ -226,7 +227,8 @@ const struct flag flag_table[] = {
     COUNT("max-labels", api.limits.labels, 0, 4096, "how many labels a silo may have"),
     SIZE("max-label-bytes", api.limits.label_bytes, 1, 64 * KIB, "how large a label's key may be, and its value"),
     SIZE("max-registration-bytes", api.limits.registration_bytes, KIB, 64 * MIB, "how large a registration may be"),
-    SIZE("max-message-bytes", grpc.max_message_bytes, KIB, 64 * MIB, "how large a message may be, over gRPC and HTTP"),
+    SIZE("max-message-bytes", grpc.max_message_bytes, KIB, MESSAGE_BYTES_MAX,
+         "how large a message may be, over gRPC and HTTP"),
     COUNT("max-page-size", api.page_size_max, 1, 100000, "how many entries a page of a list may have"),
     SIZE("max-unfinished-bytes", grpc.max_unfinished_bytes, 0, 1024 * 1024 * MIB,
          "how much memory all partly received requests may take; gRPC and HTTP each get this much; 0: no limit"),

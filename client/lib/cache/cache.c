@@ -2,9 +2,9 @@
  * cache_init and cache_deinit, only the loop thread calls these functions.
  *
  * When the cached cluster changes, cache_publish posts a job. The job makes new tables for the types that changed, and
- * prepares the answer to each query about them (answers.c). Then it swaps in a new snapshot. What the old snapshot showed is freed
- * when no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
- * cache_report, which tells the tracker how often each query was asked (demand.c).
+ * prepares the answer to each query about them (answers.c). Then it swaps in a new snapshot. What the old snapshot
+ * showed is freed when no reader uses it any more. After a slow publication the cache rests for a while. The feed's
+ * timer calls cache_report, which tells the tracker how often each query was asked (demand.c).
  *
  * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A cached cluster that has lost
  * a record is never published. */

@@ -1,4 +1,5 @@
-/* Tells whether two actor types have the same routes, so that the cache computes their answers only once. That is usual for the types of one service. */
+/* Tells whether two actor types have the same routes, so that the cache computes their answers only once. That is usual
+ * for the types of one service. */
 #ifndef QVT_CLIENT_LIB_CACHE_SAME_ROUTES_H
 #define QVT_CLIENT_LIB_CACHE_SAME_ROUTES_H
 

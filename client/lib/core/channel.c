@@ -12,6 +12,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/remote_call.h"
 #include "rpc/call/channel.h"
+#include "rules/message_size.h"
 
 #define RECONNECT_FIRST_MS 1000
 
@@ -160,7 +161,7 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     channel.on_state = on_channel_state;
     channel.data = client;
     channel.user_agent = "libqvt";
-    channel.max_message_bytes = CHANNEL_ANSWER_BYTES_MAX;
+    channel.max_message_bytes = MESSAGE_BYTES_MAX;
     channel.connect_timeout_ms = options->connect_timeout_ms;
     channel.backoff_max_ms = options->reconnect_max_ms;
     channel.backoff_first_ms = min_u32(options->reconnect_max_ms, RECONNECT_FIRST_MS);
