@@ -179,6 +179,11 @@ class Story(redis_harness.TestCase):
         return [silo for silo_id, silo in self.silos.items() if silo_id.startswith(prefixes)]
 
     def start_build(self, service, build):
+        """A stopped silo leaves the tracker a moment before its process ends. It must not count as running."""
+        for silo in self.silos_of(f"{service}-{build}-"):
+            if silo.is_stopped:
+                silo.wait()
+
         for number in (1, 2):
             self.start_silo(service, build, number)
 
