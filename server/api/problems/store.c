@@ -98,7 +98,7 @@ static void find_deleted_file(struct problems *problems, const struct store_disk
     const struct problem problem = {.kind = PROBLEM_KIND_STORE_DELETED,
                                     .severity = SEVERITY_CRITICAL,
                                     .subject = qvt_slice_text(problems->cluster->name),
-                                    .command = {"snapshot save", {qvt_slice_text(file)}}};
+                                    .command = {"snapshot save", .arguments = {qvt_slice_text(file)}}};
     problems_add(problems, &problem,
                  "%s was deleted, so a restart would lose data. First save a snapshot of each cluster. Then restart "
                  "the tracker, and restore this cluster with %s",
