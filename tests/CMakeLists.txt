@@ -36,6 +36,7 @@ set(suites
     simulation
     model
     integration
+    stored
     fuzz
 )
 foreach(suite IN LISTS suites)

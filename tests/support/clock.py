@@ -1,4 +1,4 @@
-"""The time of day of a redis-server, which the test steps while it runs."""
+"""The time of day of a server, which the test steps while it runs."""
 
 import struct
 import subprocess
@@ -8,7 +8,7 @@ SHIM = Path(__file__).resolve().parent / "clock_shim.c"
 
 
 class SteppedClock:
-    """Give its environment to a RedisServer."""
+    """Give its environment to a RedisServer or a harness.Server."""
 
     def __init__(self, folder):
         self.file = Path(folder) / "clock-step"

@@ -1,5 +1,5 @@
-/* Preloaded into a redis-server, it steps the time of day: by the microseconds in the file that QVT_CLOCK_STEP names, a
- * 64-bit number that the test rewrites while Redis runs. Other clocks, which no one can step, stay as they are. */
+/* Preloaded into a server, it steps the time of day: by the microseconds in the file that QVT_CLOCK_STEP names, a
+ * 64-bit number that the test rewrites while the server runs. Other clocks, which no one can step, stay as they are. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,0 +1,147 @@
+"""Fills a tracker with each kind of record that its release can store. test_stored.py knows this scene."""
+
+import base64
+import os
+
+from stored import CALLERS, FINDINGS, ROLLOUTS, SERVICES, STEPS, ask
+
+from harness import until
+from votes_case import both
+
+HALF_THEN_ALL = [{"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000, "time": "3600s"}]
+AUTHOR = {"who": "operator", "why": "Größe → 2"}
+
+
+def register(server, silo_id, actor_type, version, silo=(), **type_fields):
+    fields = {"siloId": silo_id, "address": f"{silo_id}.test", "port": 9000, "leaseTtl": "600s", **dict(silo),
+              "actorTypeVersions": {actor_type: {"version": version, **type_fields}}}
+    ask(server, "POST", "silos", {"silo": fields})
+
+
+def register_build(server, service, build):
+    register(server, f"{service}-{build}", service.title(), "1.0.0", {"service": service, "buildId": build})
+
+
+def register_home(server, silo_id):
+    silo = {"instanceId": base64.b64encode(os.urandom(16)).decode(), "peerPort": 9001, "peerCertificate": "pem"}
+    register(server, silo_id, "Cart", "1.0.0", silo, homed="HOMED_STOP")
+
+
+def set_policy(server, name, **policy):
+    ask(server, "PUT", f"actor-types/{name}/policy", {"policy": policy, **AUTHOR})
+
+
+def control(server, name, action):
+    ask(server, "POST", f"actor-types/{name}/rollout", {"action": f"ROLLOUT_ACTION_{action}", **AUTHOR})
+
+
+def until_rollout(server, name, state):
+    def has_state():
+        rollout = server.curl("GET", f"/v1/actor-types/{name}/rollout").json.get("rollout", {})
+        return rollout.get("state") == f"ROLLOUT_STATE_{state}"
+
+    until(has_state, what=f"a rollout of {name} that is {state}")
+
+
+def until_service(server, name):
+    until(lambda: name in [service["name"] for service in ask(server, "GET", "services")["services"]])
+
+
+def add_silos(server):
+    """The cluster "staging" gets nothing else, so it keeps the lowest format that the release writes."""
+    place = {"regionId": "eu", "zoneId": "eu-1", "labels": {"rack": "r7", "note": "Größe → 2"}}
+    register(server, "plain", "Order", "1.2.0", place, assemblyName="Shop", contractFingerprint="18446744073709551615")
+    for silo_id in "cordoned", "staged", "gone":
+        register(server, silo_id, "Order", "1.0.0")
+    for silo_id in "cordoned", "staged":
+        ask(server, "PATCH", f"silos/{silo_id}", {"silo": {"scheduling": f"SCHEDULING_{silo_id.upper()}"}, **AUTHOR})
+    ask(server, "DELETE", "silos/gone")
+
+    ask(server, "PUT", "policy", {"policy": {"mode": "COMPATIBILITY_MODE_MAJOR"}, **AUTHOR})
+    set_policy(server, "Order", mode="COMPATIBILITY_MODE_BACKWARD", minReady=2)
+
+    silo = {"siloId": "trial", "address": "trial.test", "port": 9000, "actorTypeVersions": {"Order": {"version": "3.0.0"}}}
+    ask(server, "POST", "clusters/staging/silos", {"silo": silo})
+    ask(server, "PUT", "clusters/staging/policy", {"policy": {"mode": "COMPATIBILITY_MODE_PATCH"}})
+
+
+def add_rollouts(server):
+    """The rollout of User is completed, that of Mail is rolled back, and that of Search is open."""
+    for actor_type in "User", "Mail", "Search":
+        register(server, f"{actor_type.lower()}-1", actor_type, "1.0.0")
+        register(server, f"{actor_type.lower()}-2", actor_type, "2.0.0")
+        rollout = {"actorTypes": [{"actorType": actor_type, "fromVersion": "1.0.0"}], "targetVersion": "2.0.0"}
+        ask(server, "POST", "rollouts", {"rollout": {**rollout, "steps": HALF_THEN_ALL}, **AUTHOR})
+
+    for _ in HALF_THEN_ALL:
+        control(server, "User", "ADVANCE")
+    control(server, "Mail", "ROLL_BACK")
+    ask(server, "PUT", "actor-types/Ledger/state-floor", {"stateFloor": 2, **AUTHOR})
+
+
+def add_drain(server):
+    """The drain stays open, because the silo never says that it is empty."""
+    register(server, "leaving", "Order", "1.1.0")
+    ask(server, "POST", "silos/leaving/heartbeat", {"activity": {"actors": 5}})
+    ask(server, "POST", "silos/leaving/drain", {"timeout": "3600s", **AUTHOR})
+
+
+def add_homes(server):
+    """The silo home-a holds all slots of Cart. Some are moving to home-b, and no silo ends these moves."""
+    register_home(server, "home-a")
+    until(lambda: [silo.get("slots") for silo in ask(server, "GET", "actor-types/Cart/homes")["silos"]] == [1024])
+    register_home(server, "home-b")
+    until(lambda: ask(server, "GET", "actor-types/Cart/homes")["moves"])
+
+
+def add_steps(server):
+    """The policy's steps start a rollout of Invoice, which waits for an approval."""
+    set_policy(server, "Invoice", rollout={"steps": [{"basisPoints": 5000, "approval": True}, HALF_THEN_ALL[1]]})
+    register(server, "invoice-1", "Invoice", "1.0.0")
+    register(server, "invoice-2", "Invoice", "2.0.0")
+    until_rollout(server, "Invoice", "RUNNING")
+
+
+def add_service(server):
+    """The service shop has a proven build, a rejected one, and an open rollout of a third."""
+    rollout = {"steps": HALF_THEN_ALL, "keepCurrent": True, "maxLoad": 3, "tolerate": {"failures": "1%"}}
+    set_policy(server, "shop", service="shop", rollout=rollout)
+    register_build(server, "shop", "first")
+    until_service(server, "shop")
+
+    register_build(server, "shop", "bad")
+    until_rollout(server, "shop", "RUNNING")
+    control(server, "shop", "ROLL_BACK")
+
+    register_build(server, "shop", "next")
+    until_rollout(server, "shop", "RUNNING")
+
+
+def add_finding(server):
+    """The guard freezes the rollout of the service blog, because its new build has lost a page."""
+    set_policy(server, "blog", rollout={"steps": HALF_THEN_ALL})
+    register_build(server, "blog", "old")
+    until_service(server, "blog")
+    register_build(server, "blog", "new")
+    until_rollout(server, "blog", "RUNNING")
+
+    number = ask(server, "GET", "actor-types/blog/rollout")["rollout"]["number"]
+    report = {"proxyId": 1, "report": 1, "votedRollout": number, "endpoints": both("GET /") + both("GET /gone", 404)}
+    ask(server, "POST", "actor-types/Blog/proxies", report)
+    until_rollout(server, "blog", "FROZEN")
+
+
+def add_caller(server):
+    """The tracker saves what the build "first" of shop asks for."""
+    ask(server, "GET", "actor-types/Order/compatible-silos?version=1.2.0&caller=shop-first")
+
+
+PARTS = ((ROLLOUTS, add_rollouts), (ROLLOUTS, add_drain), (ROLLOUTS, add_homes), (STEPS, add_steps), (SERVICES, add_service),
+         (FINDINGS, add_finding), (CALLERS, add_caller))
+
+
+def fill(server, release):
+    add_silos(server)
+    for needed, add in PARTS:
+        if release.stores >= needed:
+            add(server)
