@@ -26,7 +26,7 @@ arm64       a cross build, and some suites under qemu-user
 debian12    the README's first commands in a bare Debian 12; needs root
 debian13    the same in a bare Debian 13, whose compiler also builds the long tests; needs root
 packages    the Debian packages, the archive, and the sources with musl's headers
-releases    programs and data of all earlier releases beside today's
+releases    the stored data of all releases, and the programs, demos and Orleans package of the last one
 redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
 dotnet      the NuGet packages, upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
@@ -188,7 +188,10 @@ soak_packages() { test_packages; }
 
 soak_releases() {
     require build-release build release
-    test_releases "${releases[@]}"
+    check stored-data test_optimised ../stored/test_stored.py
+    test_last_release
+    check last-release-demos test_optimised before/test_demos.py
+    dotnet_suite last-release-orleans last-release
 }
 
 soak_redis() {

@@ -2,9 +2,6 @@
 # Only builds run in the background, and they end before any test begins, because a compiler would disturb tests with real time.
 # shellcheck shell=bash disable=SC2154 # ./dev sets the variables
 
-# The releases that users were promised to keep, the newest first.
-releases=(c986045 1068592 9fef7d2 e2b8fc9 59506a1 de8478f ca7bfb4 98141e6 d63d2b7)
-
 # Most tests of whole programs wait, so several share a core. A test that needs more declares PROCESSORS.
 places=$((jobs * 5 / 2))
 
@@ -63,12 +60,10 @@ test_unsanitized() {
     done
 }
 
-# test_releases COMMIT...: each test builds its release first
-test_releases() {
-    local release
-    for release in "$@"; do
-        check "before-$release" test_optimised "before/test_$release.py"
-    done
+# The first of these tests builds the last release.
+test_last_release() {
+    check last-release-trackers test_optimised before/test_trackers.py
+    check last-release-clients test_optimised before/test_clients.py
 }
 
 # The archive is tested on this machine. The packages are tested in a Debian of their own, which has nothing else installed.
@@ -88,7 +83,7 @@ all_checks() {
     test_long long -L long
     test_products
     test_unsanitized
-    test_releases "${releases[@]:0:3}"
+    test_last_release
 
     dotnet_suite dotnet-tests test
     dotnet_suite dotnet-slow-tests test-slow

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh build | pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
+# usage: run.sh build | pack | format | lint | test | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -55,20 +55,21 @@ pack)
     ;;
 format) csharpier format ;;
 lint) csharpier check ;; # The rules of style and the analyzers run in every build, where their warnings are errors.
-test) run_tests 'Length!=slow&Length!=soak' ;;
-test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
+test) run_tests 'Length!=slow&Length!=soak&Length!=release' ;;
+test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak&Length!=release' ;;
 test-slow)
     run_tests Length=slow
     prove_cells Orleans.test_unreadable_request
     ;;
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
 soak)
-    # The scenes would build the earlier releases by themselves, but a test waits only three minutes for a program.
-    for release in c986045 1068592 9fef7d2 e2b8fc9; do
-        "$root/tests/dotnet/Scenes/build_earlier.sh" "$release" >/dev/null
-    done
     run_tests Length=soak
     prove_cells row_orleans
+    ;;
+last-release)
+    # The scenes would build that release by themselves, but a test waits only three minutes for a program.
+    "$root/tests/dotnet/Scenes/build_last_release.sh" >/dev/null
+    run_tests Length=release
     ;;
 build-example) build "$root/examples/dotnet" ;;
 build-shops) build "$root/tests/integration/failures/orleans/Shops.slnx" ;;
@@ -78,7 +79,7 @@ demo)
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 build | pack | format | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
+    echo "usage: $0 build | pack | format | lint | test | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
     exit 2
     ;;
 esac

@@ -20,7 +20,7 @@ DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py")
 # These files print figures, and a person runs them.
 MEASUREMENTS = ("measure_*.py",)
 # These commands of client/dotnet/run.sh divide the tests in C# among them.
-DOTNET_SUITES = ("test", "test-slow", "soak")
+DOTNET_SUITES = ("test", "test-slow", "soak", "last-release")
 # An argument with which unittest runs only some tests.
 CHOICE = re.compile(r"[A-Z]\w*(\.test\w*)?|-k|--except")
 

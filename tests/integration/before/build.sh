@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds a release that users were promised to keep, from the repository's own history, and prints the folder of the build.
+# Builds a release from the repository's own history, and prints the folder of the build.
 # Each release is built once a machine, in ~/.cache/qvt.
 # usage: build.sh COMMIT TARGET...
 set -euo pipefail

@@ -1,5 +1,5 @@
 /* Finds the silos of an actor type again and again, and prints their ids whenever they are others than before.
- * usage: finder ENDPOINT ACTOR-TYPE [VERSION]; until its stdin ends. */
+ * usage: finder ENDPOINT ACTOR-TYPE; until its stdin ends. */
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,12 +12,11 @@ static int has_ended(void)
     return poll(&input, 1, 20) != 0;
 }
 
-static void find(qvt_client *client, const char *actor_type, const char *version, char *out, size_t size)
+static void find(qvt_client *client, const char *actor_type, char *out, size_t size)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_find_result *found;
     request.actor_type = actor_type;
-    request.version = version;
     snprintf(out, size, "found");
     if (qvt_client_find(&found, client, &request, NULL) != QVT_OK) {
         return;
@@ -41,7 +40,7 @@ int main(int argc, char **argv)
         return 1;
     }
     while (!has_ended()) {
-        find(client, argv[2], argv[3], now, sizeof now);
+        find(client, argv[2], now, sizeof now);
         if (strcmp(before, now) != 0) {
             puts(now);
             fflush(stdout);

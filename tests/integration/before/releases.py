@@ -1,6 +1,6 @@
-"""Builds an earlier release (build.sh), and runs its programs beside today's.
+"""Builds the last release (build.sh), and runs its programs beside today's. The file last_release names its commit.
 
-QVT_BIN_DIR is in a release build of today: a program of before cannot load a library with sanitizers.
+QVT_BIN_DIR is in a release build of today, because an old program cannot load a library with sanitizers.
 """
 
 import json
@@ -9,19 +9,23 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+sys.path[1:1] = [str(HERE.parents[1] / folder) for folder in ("support", "stored")]
 
 import harness  # noqa: E402
 from harness import until  # noqa: E402
 from redis_harness import RedisServer  # noqa: E402
 
-TODAY = harness.BIN_DIR.parent
 
-
-def build_release(commit, *programs):
+def build_last_release(*programs):
     """The folder of the build. The sources are two folders above it."""
-    command = [HERE / "build.sh", commit, "qvtd", "qvtctl", "example_silo", *programs]
+    command = [HERE / "build.sh", (HERE / "last_release").read_text().strip(), *programs]
     return Path(subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
+
+
+BEFORE = build_last_release("qvtd", "qvtctl", "example_silo")
+TODAY = harness.BIN_DIR.parent
+VERSIONS = (BEFORE, TODAY)
+BOTH_WAYS = ((BEFORE, TODAY), (TODAY, BEFORE))
 
 
 def qvtctl(build, server, *words):
@@ -55,36 +59,28 @@ def scheduling(server, silo_id):
     return server.curl("GET", f"/v1/silos/{silo_id}").json["silo"]["scheduling"]
 
 
+def builds(server):
+    """The id and the standing of each build. The current build is the first."""
+    services = server.curl("GET", "/v1/services?linearizable=true").json.get("services", [])
+    return [f"{build['buildId']} {build['standing'].removeprefix('STANDING_').lower()}"
+            for service in services for build in service["builds"]]
+
+
 class Case(harness.TestCase):
-    before = None  # the build of the earlier release
-    has_picks = False  # whether its tracker answers picks
-    sharing_flags = ()  # what today's tracker needs to share a Redis with that release
-
-    @property
-    def versions(self):
-        return (self.before, TODAY)
-
-    @property
-    def both_ways(self):
-        return ((self.before, TODAY), (TODAY, self.before))
-
     def run_tracker(self, build, store, *flags):
-        shares = build == TODAY and store.startswith("redis")
-        server = harness.Server(store=store, args=[harness.LONG_LEASES, *flags, *(self.sharing_flags if shares else ())])
+        server = harness.Server(store=store, args=harness.with_long_leases(flags))
         server.program = build / "bin/qvtd"
         server.start()
         self.addCleanup(self._end, server)
         return server
 
-    def run_finder(self, server, *version):
-        """The lines of finder.c with the library of the earlier release."""
-        finder, build = f"{self.folder}/finder", self.before
-        headers = [f"-I{build.parents[1]}/{part}/include" for part in ("base", "common/base", "client")]
-        libraries = [f"-L{build}/lib", "-lqvt", f"-Wl,-rpath,{build}/lib"]
-        subprocess.run(["cc", "-o", finder, HERE / "finder.c", *headers, *libraries], check=True)
-        process = subprocess.Popen([finder, server.grpc, "Order", *version], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.addCleanup(process.stdin.close)
-        return self.enterContext(harness.LineStream(process))
+    def run_wrapper(self, tool, endpoints, build, *more_flags):
+        """Runs a silo of the service orders under `qvtctl silo run`. Its id is the build."""
+        flags = [f"--endpoint={endpoints}", "--service=orders", f"--build={build}", *more_flags]
+        command = [tool / "bin/qvtctl", "silo", "run", build, *flags, "--", "cat"]
+        wrapper = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(wrapper.kill)
+        return wrapper
 
 
 __all__ = ["RedisServer", "until"]

@@ -293,7 +293,7 @@ class Tasks(Reader):
         self.follow(section(page, "Restore", "With Compose"))
 
     def test_the_commands_around_an_upgrade_of_qvt(self):
-        """tests/packaging upgrades the packages, and tests/integration/before opens the data of earlier releases."""
+        """tests/packaging upgrades the packages, and tests/integration/before replaces the trackers of the last release."""
         self.start_silos(OLD, 1)
         self.follow(re.sub(r"(?m)^(sudo apt install .*|sleep 5)\n", "", read("tasks/upgrade-qvt.md")))
 

@@ -62,7 +62,7 @@ class Release:
 
 
 def last_release():
-    return re.search(r"^releases=\((\w+)", (harness.ROOT / "tests/suites.sh").read_text(), re.MULTILINE)[1]
+    return (HERE.parent / "before/last_release").read_text().strip()
 
 
 def build_release(commit, logs):

@@ -257,6 +257,18 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
     image_unref(image);
 }
 
+static void a_field_of_the_wrong_wire_type_is_skipped(void)
+{
+    /* The version "1" of the type "A", and then the same field as the number 5. */
+    static const uint8_t RECORD[] = {0x7A, 10, 0x0A, 1, 'A', 0x12, 5, 0x0A, 1, '1', 0x08, 5};
+    qvt_slice rest = qvt_slice_make(RECORD, sizeof RECORD);
+    struct silo_view_version version;
+
+    CU_ASSERT_FATAL(silo_view_next_version(&rest, &version));
+    CU_ASSERT(qvt_slice_equal(version.plain, qvt_slice_text("1")));
+}
+
 SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_has_the_encoded_values),
            SUITE_CASE(a_view_outlives_its_batch_and_its_mirror), SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
-           SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos))
+           SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos),
+           SUITE_CASE(a_field_of_the_wrong_wire_type_is_skipped))

@@ -3,16 +3,8 @@ using System.Runtime.Loader;
 
 namespace Tests.Scenes;
 
-public sealed class Release050() : EarlierRelease("e2b8fc9");
-
-public sealed class Release060() : EarlierRelease("9fef7d2");
-
-public sealed class Release070() : EarlierRelease("1068592");
-
-public sealed class Release080() : EarlierRelease("c986045");
-
-/// <summary>Builds the tracker and the packages of an earlier release from the repository's history.</summary>
-public abstract class EarlierRelease(string commit) : IAsyncLifetime
+/// <summary>Builds the tracker and the packages of the last release from the repository's history.</summary>
+public sealed class LastRelease : IAsyncLifetime
 {
     private const string Package = "Quark.Version.Orleans";
 
@@ -23,7 +15,7 @@ public abstract class EarlierRelease(string commit) : IAsyncLifetime
     public async Task InitializeAsync()
     {
         // The script prints the folder of the programs. The other lines are from the compilers.
-        string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_earlier.sh", commit);
+        string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_last_release.sh");
         string programs = printed.Split('\n').Single(Directory.Exists);
         Qvtd = $"{programs}/bin/qvtd";
 

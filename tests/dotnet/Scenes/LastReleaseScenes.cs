@@ -2,30 +2,13 @@ using Quark.Version.V1;
 
 namespace Tests.Scenes;
 
-[Trait("Length", "soak"), Collection("alone")]
-public sealed class EarlierReleaseScenes050(Release050 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output),
-        IClassFixture<Release050>;
-
-[Trait("Length", "soak"), Collection("alone")]
-public sealed class EarlierReleaseScenes060(Release060 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output),
-        IClassFixture<Release060>;
-
-[Trait("Length", "soak"), Collection("alone")]
-public sealed class EarlierReleaseScenes070(Release070 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output),
-        IClassFixture<Release070>;
-
-[Trait("Length", "soak"), Collection("alone")]
-public sealed class EarlierReleaseScenes080(Release080 earlier, ITestOutputHelper output)
-    : EarlierReleaseScenes(earlier, output),
-        IClassFixture<Release080>;
-
 /// <summary>
-/// Today's package works with the tracker of an earlier release, and beside silos with the package of that release.
+/// Today's package works with the tracker of the last release, and beside silos with the package of that release.
 /// </summary>
-public abstract class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelper output) : Scene(output)
+[Trait("Length", "release"), Collection("alone")]
+public sealed class LastReleaseScenes(LastRelease earlier, ITestOutputHelper output)
+    : Scene(output),
+        IClassFixture<LastRelease>
 {
     private Child? earlierTracker;
 
