@@ -159,7 +159,7 @@ public sealed class BadBuildTests : CountingTest
         await Counted(b, "unstarted", calls: 1, failed: 1);
     }
 
-    // A silo without the package sets no mark, just as a silo of 0.6.0.
+    // A silo without the package sets no mark.
     [Fact]
     public async Task AnUnknownMethodCountsIfTheOldSiloSetsNoMark()
     {

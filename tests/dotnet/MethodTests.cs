@@ -68,25 +68,6 @@ public sealed class MethodTests : TrackerTest
     }
 
     [Fact]
-    public async Task AnOlderTrackerGetsFirstAnswersAsMethodsWithinTheLimit()
-    {
-        await using var lease = new SiloLease(Client, OfShop()) { FastEnough = TimeSpan.FromMinutes(1) };
-        for (int i = 0; i < 40; i++)
-        {
-            lease.Calls("Order").Begin(7, $"m{i}").End(failed: false, CallTiming.FirstAnswer);
-        }
-
-        CallCount[] reports = lease.TakeReport();
-        MethodVotes.AddFirstAnswersAsMethods(reports);
-
-        Assert.Equal(64, reports[0].Methods.Count);
-        Assert.True(
-            reports[0].Methods[40]
-                is { Endpoint: "m0 (first)", Calls: 0, Votes: [{ Kind: VoteKind.Good, TimeMs: 60_000 }] }
-        );
-    }
-
-    [Fact]
     public async Task ADiscardedCallDoesNotCount()
     {
         await using var lease = new SiloLease(Client, OfShop());

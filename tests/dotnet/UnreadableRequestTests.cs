@@ -34,7 +34,7 @@ public sealed class UnreadableRequestTests : CountingTest
         Assert.DoesNotContain("cannot listen", await Qvtctl("rollout status depot"));
     }
 
-    // A silo without the package sets no mark, just as a silo of 0.6.0.
+    // A silo without the package sets no mark.
     [Fact]
     public async Task ARefusalWithoutAMarkAndAnUnreadableResultCountOnce()
     {

@@ -22,23 +22,6 @@ internal sealed class MethodVotes
     private readonly List<Method> methods = [];
     private uint misses;
 
-    /// <summary>
-    /// A tracker up to 0.5.0 ignores the times of first answers.
-    /// So they go to it as the votes of a method of their own, if there is room.
-    /// </summary>
-    public static void AddFirstAnswersAsMethods(CallCount[] reports)
-    {
-        int room = Places - reports.Sum(report => report.Methods.Count);
-        foreach (CallCount report in reports)
-        {
-            EndpointCalls[] added = [.. report.Methods.Select(FirstAnswersOf).Where(IsWorthSending).Take(room)];
-            report.Methods.Add(added);
-            room -= added.Length;
-        }
-
-        static bool IsWorthSending(EndpointCalls method) => method.Votes.Count > 0 && IsValid(method.Endpoint);
-    }
-
     public void Note(string actorType, NamedCall call, Answer answer)
     {
         Method? method = Find(actorType, call.Method) ?? TakePlace(actorType, call.Method);
@@ -57,23 +40,6 @@ internal sealed class MethodVotes
             methods.Where(method => method.ActorType == report.ActorType).Select(method => method.Report)
         );
         methods.RemoveAll(method => method.ActorType == report.ActorType);
-    }
-
-    private static EndpointCalls FirstAnswersOf(EndpointCalls method)
-    {
-        var first = new EndpointCalls { Endpoint = $"{method.Endpoint} (first)" };
-        foreach (Vote vote in method.Votes.Where(vote => vote.FirstTimeMs > 0))
-        {
-            first.Votes.Add(
-                new Vote
-                {
-                    Slot = vote.Slot,
-                    Kind = VoteKind.Good,
-                    TimeMs = vote.FirstTimeMs,
-                }
-            );
-        }
-        return first;
     }
 
     private static bool IsValid(string name) =>

@@ -242,18 +242,11 @@ public sealed class SiloLease : IAsyncDisposable
 
     internal CallCount[] TakeReport()
     {
-        CallCount[] reports;
         lock (Methods)
         {
             var ofTypes = counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version));
-            reports = [.. ofTypes.OfType<CallCount>()];
+            return [.. ofTypes.OfType<CallCount>()];
         }
-
-        if (lastAnswer is { ReadsFirstTimes: false })
-        {
-            MethodVotes.AddFirstAnswersAsMethods(reports);
-        }
-        return reports;
     }
 
     private async Task KeepRenewingAsync(TimeSpan pause)

@@ -68,7 +68,6 @@ public sealed class TrackerClient : IDisposable
     /// <param name="request">As for a find. Without a cluster, it is about that of this client.</param>
     /// <param name="cancel">Ends the call.</param>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
-    /// <exception cref="NotSupportedException">The tracker is too old for picks.</exception>
     public async Task<FindCompatibleSilosResponse> PickAsync(
         FindCompatibleSilosRequest request,
         CancellationToken cancel = default
@@ -78,13 +77,8 @@ public sealed class TrackerClient : IDisposable
         pick.Pick = true;
         pick.Cluster = request.Cluster.Length > 0 ? request.Cluster : Cluster;
 
-        var answer = await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel)
+        return await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel)
             .ConfigureAwait(false);
-        if (!answer.HasPickedSlot)
-        {
-            throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
-        }
-        return answer;
     }
 
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>

@@ -122,19 +122,13 @@ internal sealed class CallFilter(
     /// A new grain is as cold on the old build as on the new one.
     /// But only the new build gets grains whose cache a move has emptied.
     /// </summary>
-    private CallTiming TimingOf(Activation grain, bool isFirstAnswer)
+    private static CallTiming TimingOf(Activation grain, bool isFirstAnswer)
     {
         if (!isFirstAnswer)
         {
             return CallTiming.Usual;
         }
-        if (grain.CameByMove)
-        {
-            return CallTiming.None;
-        }
-
-        // If only one build set its first answers apart, the tracker would compare unlike calls.
-        return link.AllTimeFirstAnswers ? CallTiming.FirstAnswer : CallTiming.Usual;
+        return grain.CameByMove ? CallTiming.None : CallTiming.FirstAnswer;
     }
 
     private bool IsOfWorstGrain(Activation grain, ulong rollout)

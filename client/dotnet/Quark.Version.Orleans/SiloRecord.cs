@@ -14,10 +14,10 @@ internal sealed class SiloRecord(
 {
     private const string AddressLabel = "orleans.silo";
 
-    // Tells the tracker that this package places grains by the builds of services.
+    // Without this label, a tracker of 0.9.0 may give a new service no effect.
     private const string ServicesLabel = "orleans.services";
 
-    // Tells other silos that this package times first answers apart.
+    // Without this label, silos of 0.9.0 do not time first answers apart.
     private const string FirstAnswersLabel = "orleans.first-answers";
 
     private const string InterfacesLabel = "orleans.interfaces";
@@ -29,8 +29,6 @@ internal sealed class SiloRecord(
     /// Orleans' address of a silo. It has the generation, so an earlier process at the same port has another one.
     /// </summary>
     public static string? AddressOf(SiloInfo silo) => silo.Labels.GetValueOrDefault(AddressLabel);
-
-    public static bool TimesFirstAnswers(SiloInfo silo) => silo.Labels.ContainsKey(FirstAnswersLabel);
 
     /// <summary>The record of this very process, or null.</summary>
     public SiloInfo? FindIn(ClusterSnapshot? snapshot) =>

@@ -13,7 +13,7 @@ internal sealed class UnreadableRequests(GrainClasses classes, TrackerLink link,
     : IOutgoingGrainCallFilter
 {
     // A key in the exception's Data, which Orleans sends to the caller. Its value is the grain that was called.
-    // Silos up to 0.6.0 and silos without the package set no mark.
+    // Silos without the package set no mark.
     private const string Mark = "qvt.unreadable";
 
     /// <summary>Whether a grain's call has failed by an unreadable request that counts for the new build.</summary>

@@ -27,8 +27,8 @@ pb_callback_t pack_with(bool (*function)(pb_ostream_t *, const pb_field_t *, voi
 /* A string field; NULL and "" are left out. */
 pb_callback_t pack_text(const char *text);
 
-/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be
- * removed, or if it is not a version. NULL is fine. */
+/* Removes 'v' and leading zeros, because messages have versions in their plain form. Returns the text itself if nothing
+ * has to be removed, or if it is not a version. NULL is fine. */
 const char *pack_plain_version(const char *version, char room[SEMVER_TEXT_MAX + 1]);
 
 /* A Position; its store_id as pack_text. */

@@ -147,7 +147,6 @@ qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_er
     }
     if (status == QVT_OK) {
         *out = (struct silo_grant){.incarnation = response.silo.incarnation, .lease_ttl_ms = lease_ttl_ms};
-        out->has_homes = response.silo.peer_port != 0;
         snprintf(out->store_id, sizeof out->store_id, "%s", store_id);
     }
 
@@ -175,7 +174,6 @@ qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer 
         .drain_left_ms = decode_duration_ms(&response.drain_left),
         .is_aged = response.has_age,
         .wants_votes = response.wants_votes,
-        .reads_first_times = response.reads_first_times,
     };
     memcpy(out->store_id, store_id, sizeof store_id);
     return QVT_OK;

@@ -18,7 +18,6 @@ struct silo_grant {
     uint64_t incarnation; /* 0: none */
     uint32_t lease_ttl_ms;
     char store_id[QVT_STORE_ID_MAX + 1];
-    bool has_homes; /* the tracker has kept the silo's peer port */
 };
 
 /* What a silo with homed types adds to its requests. All zero: it has none. */
@@ -80,7 +79,6 @@ struct silo_heartbeat_answer {
     uint32_t drain_left_ms;
     bool is_aged; /* the tracker cannot reach its store */
     bool wants_votes;
-    bool reads_first_times;
     char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer *out);

@@ -85,11 +85,6 @@ struct counted_call actor_call_judge(struct call_type *type, const struct actor_
         (void)set_bit(&type->outcomes.served, bit_of(call->actor_id));
     }
 
-    /* An older tracker would not see a slow first answer at all. */
-    if (!atomic_load_explicit(&type->owner->reports_first_times, memory_order_relaxed)) {
-        return counted;
-    }
-
     /* The tracker removes the latencies of failed calls by keeping only as many as there were good calls. That fails if
      * some good calls have no latency, so failed calls have none either. */
     if (call->failed || call->is_first_answer) {

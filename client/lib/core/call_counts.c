@@ -145,7 +145,7 @@ static void forget_outcomes(struct call_type *type)
     type->was_logged = false;
 }
 
-void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout, bool reports_first_times)
+void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout)
 {
     if (rollout != 0 && rollout != call_counts_rollout(counts)) {
         for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
@@ -153,7 +153,6 @@ void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout, bool 
         }
     }
 
-    atomic_store(&counts->reports_first_times, reports_first_times);
     atomic_store(&counts->rollout, rollout);
 }
 

@@ -84,7 +84,6 @@ struct call_counts {
     _Atomic(uint32_t) type_count;
     _Atomic(uint64_t) hang_ms;              /* 0: the default */
     _Atomic(uint32_t) rollout;              /* this process numbers its service's rollouts from 1; 0: none is open */
-    atomic_bool reports_first_times;        /* the tracker reads them */
     _Atomic(struct method_hooks *) methods; /* NULL: no method was counted yet */
     atomic_bool skips_methods;              /* the tracker has said that it wants no votes */
 };
@@ -101,9 +100,9 @@ static inline uint32_t call_counts_rollout(const struct call_counts *counts)
     return atomic_load_explicit(&counts->rollout, memory_order_relaxed);
 }
 
-/* Sets the members of these names. Another rollout begins with no outcomes of actors. One thread at a time, and not at
+/* Sets the member `rollout`. Another rollout begins with no outcomes of actors. One thread at a time, and not at
  * the same time as a report. */
-void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout, bool reports_first_times);
+void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout);
 
 /* No function below may run during or after this call. */
 void call_counts_deinit(struct call_counts *counts);

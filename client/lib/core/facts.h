@@ -93,7 +93,7 @@ bool facts_add_activity(struct facts *facts, struct silo_load *load);
 void facts_set_hang_time(struct facts *facts, uint64_t hang_ms);
 
 /* Tells the counts what a tracker has answered to a heartbeat. is_open: the silo's service has an open rollout. */
-void facts_set_rollout(struct facts *facts, bool is_open, bool reads_first_times);
+void facts_set_rollout(struct facts *facts, bool is_open);
 
 /* As actor_answers_add, for the call's actor in the activity. False if there is no such actor. */
 bool facts_add_answer(struct facts *facts, const struct actor_call *call);

@@ -296,7 +296,7 @@ static void plan_next_heartbeat(struct lease *lease, const struct silo_heartbeat
 
 static void follow_rollout(qvt_client *client, const struct silo_heartbeat_answer *answer)
 {
-    facts_set_rollout(&client->facts, answer->wants_votes, answer->reads_first_times);
+    facts_set_rollout(&client->facts, answer->wants_votes);
 
     const char *actor_type;
     while (answer->wants_votes && (actor_type = call_report_next_excused_type(&client->facts.counts)) != NULL) {

@@ -388,13 +388,12 @@ static void on_ping_answer(qvt_rpc_client_call *call, qvt_slice message, void *d
     (void)data;
 }
 
-/* A silo with an older library does not know Ping, but its refusal is an answer too. */
 static void on_pinged(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
 {
     struct chunk_transfer *transfer = data;
     struct peer *peer = peers_find(transfer->homes, transfer->target);
     const qvt_status status = result->error->status;
-    const bool is_answered = status == QVT_OK || status == QVT_UNIMPLEMENTED;
+    const bool is_answered = status == QVT_OK;
     (void)call;
     leave_if_silent(transfer, status);
 

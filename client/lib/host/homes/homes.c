@@ -303,10 +303,6 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
     struct homes *homes = homes_of(hooks);
     struct local_cluster *local = local_cluster_of(&homes->client->link);
     const int64_t until_us = local != NULL ? INT64_MAX : sent_us + (int64_t)grant->lease_ttl_ms * 1000;
-    if (local == NULL && !grant->has_homes) {
-        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "TRACKER_WITHOUT_HOMES",
-                             "this tracker is too old for actor types with homes; upgrade all trackers first");
-    }
 
     if (!host_registered(homes->host, grant->incarnation, grant->store_id, until_us)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED", "the lease lapsed while the silo registered again");

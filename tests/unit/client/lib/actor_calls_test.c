@@ -30,7 +30,7 @@ static void begin(void)
 static void begin_in_rollout(void)
 {
     begin();
-    facts_set_rollout(&facts, true, true);
+    facts_set_rollout(&facts, true);
 }
 
 static void end(void)
@@ -184,35 +184,29 @@ static void actor_from_before_the_rollout_has_no_first_answer(void)
 {
     begin();
     serve("older", NULL, COLD_US, false);
-    facts_set_rollout(&facts, true, true);
+    facts_set_rollout(&facts, true);
     serve("younger", NULL, COLD_US, false);
-    facts_set_rollout(&facts, false, true);
+    facts_set_rollout(&facts, false);
     (void)report();
 
-    facts_set_rollout(&facts, true, true);
+    facts_set_rollout(&facts, true);
     serve("older", "List", WARM_US, false);
     serve("younger", "Details", WARM_US, false);
     EXPECT_TEXT(describe_votes(report()), "List 2/0, Details 2/0");
     end();
 }
 
-static void first_answers_are_timed_as_usual_without_a_rollout_or_with_an_older_tracker(void)
+static void first_answers_are_timed_as_usual_without_a_rollout(void)
 {
-    static const struct {
-        bool is_open, reads_first_times;
-    } ROWS[] = {{false, true}, {true, false}};
+    begin();
+    facts_set_rollout(&facts, false);
+    serve("a", NULL, COLD_US, false);
+    serve("a", NULL, WARM_US, true);
 
-    FOR_EACH_ROW(i, ROWS) {
-        begin();
-        facts_set_rollout(&facts, ROWS[i].is_open, ROWS[i].reads_first_times);
-        serve("a", NULL, COLD_US, false);
-        serve("a", NULL, WARM_US, true);
-
-        const type_calls *calls = report();
-        EXPECT_EQUAL(count_timed(calls), 2);
-        EXPECT_TEXT(describe_votes(calls), "");
-        end();
-    }
+    const type_calls *calls = report();
+    EXPECT_EQUAL(count_timed(calls), 2);
+    EXPECT_TEXT(describe_votes(calls), "");
+    end();
 }
 
 /* ---- the actor that fails most ---- */
@@ -268,11 +262,11 @@ static void failures_count_fully_after_the_rollout_and_the_next_one_begins_anew(
     fail_often("greedy", NULL, 50);
     (void)report();
 
-    facts_set_rollout(&facts, false, true);
+    facts_set_rollout(&facts, false);
     fail_often("greedy", NULL, 50);
     EXPECT_EQUAL(report()->failed, 50);
 
-    facts_set_rollout(&facts, true, true);
+    facts_set_rollout(&facts, true);
     fail_often("greedy", NULL, 50);
     EXPECT_EQUAL(report()->failed, 50);
     end();
@@ -325,7 +319,7 @@ SUITE_MAIN("client/actor_calls", SUITE_CASE(first_answer_without_a_method_has_a_
            SUITE_CASE(failed_call_has_no_bucket_and_is_no_first_answer),
            SUITE_CASE(first_answer_after_a_move_has_no_time),
            SUITE_CASE(actor_from_before_the_rollout_has_no_first_answer),
-           SUITE_CASE(first_answers_are_timed_as_usual_without_a_rollout_or_with_an_older_tracker),
+           SUITE_CASE(first_answers_are_timed_as_usual_without_a_rollout),
            SUITE_CASE(worst_actor_counts_one_failure_more_than_the_second_worst),
            SUITE_CASE(two_actors_that_keep_failing_count_fully),
            SUITE_CASE(failures_count_fully_until_five_actors_were_served),

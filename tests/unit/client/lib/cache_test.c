@@ -622,60 +622,6 @@ static void tracker_without_watch_is_asked_each_time(void)
 
 static atomic_bool is_over;
 
-static void serve_three_hosts(struct fake_call *call)
-{
-    if (call->is_first) {
-        answer_watch_reset(&call->answer, STORE_ID, 5);
-        answer_watch_host(&call->more[0], "x", "5.0.0");
-        answer_watch_host(&call->more[1], "y", "5.0.0");
-        answer_watch_host(&call->more[2], "z", "5.0.0");
-        answer_watch_end(&call->more[3], STORE_ID, 5);
-    }
-}
-
-static void without_cache(qvt_client_options *options)
-{
-    options->without_cache = true;
-}
-
-/* This tracker knows no picks, and answers with two other silos. */
-static void first_pick_waits_for_the_snapshot_if_the_tracker_is_too_old(void)
-{
-    for (int is_off = 0; is_off <= 1; is_off++) {
-        qvt_find_result *result = NULL;
-        qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-        const qvt_find_request request = ask_for("Order");
-        qvt_client *client = tracker_connect(is_off ? without_cache : NULL);
-        tracker.serve_watch = serve_three_hosts;
-        tracker.knows_silo = true;
-        call.fail_fast = true;
-
-        EXPECT_EQUAL_FATAL(qvt_client_pick(&result, client, &request, &call), QVT_OK);
-        EXPECT_EQUAL(qvt_find_result_count(result), 3);
-        EXPECT_EQUAL(finds_of_tracker(), 1);
-        qvt_find_result_free(result);
-        qvt_client_free(client);
-    }
-}
-
-static void serve_final_refusal(struct fake_call *call)
-{
-    qvt_error_set(&call->error, QVT_INVALID_ARGUMENT, NULL, "too many");
-}
-
-static void pick_never_gives_the_plain_answer_of_an_old_tracker(void)
-{
-    for (int is_refused = 0; is_refused <= 1; is_refused++) {
-        qvt_find_result *result = NULL;
-        const qvt_find_request request = ask_for("Order");
-        qvt_client *client = connect_to(is_refused ? serve_final_refusal : NULL, 5);
-        tracker.knows_silo = true;
-        EXPECT_EQUAL(qvt_client_pick(&result, client, &request, NULL),
-                     is_refused ? QVT_UNIMPLEMENTED : QVT_DEADLINE_EXCEEDED);
-        qvt_client_free(client);
-    }
-}
-
 static void serve_one_state_and_refuse(struct fake_call *call)
 {
     serve_changes(call);
@@ -880,8 +826,6 @@ SUITE_MAIN("client/lib/cache", SUITE_CASE(first_find_of_a_type_asks_the_tracker_
            SUITE_CASE(lost_silos_stay_for_one_ttl_and_changes_act_at_once),
            SUITE_CASE(tracker_without_watch_is_asked_each_time),
            SUITE_CASE(concurrent_finds_go_on_while_the_snapshot_is_dropped),
-           SUITE_CASE(first_pick_waits_for_the_snapshot_if_the_tracker_is_too_old),
-           SUITE_CASE(pick_never_gives_the_plain_answer_of_an_old_tracker),
            SUITE_CASE(callbacks_get_local_answers_and_may_find),
            SUITE_CASE(readers_see_consistent_snapshots_during_many_changes),
            SUITE_CASE(a_thousand_clients_leak_no_memory), SUITE_CASE(forked_child_is_refused))

@@ -258,6 +258,7 @@ static void begin_as_last_silo(struct scene *scene)
     begin(scene, false);
     pthread_mutex_lock(&tracker.lock);
     tracker.serve_watch = serve_watch;
+    tracker.are_all_draining = true;
     pthread_mutex_unlock(&tracker.lock);
 
     qvt_find_result_free(pick_self(scene, false));

@@ -189,7 +189,12 @@ static void serve_find(struct fake_call *call)
         qvt_error_set(&call->error, QVT_UNAVAILABLE, tracker.failing_reason, "not now");
         return;
     }
-    answer_find(&call->answer, found, tracker.knows_silo ? 2 : 0, tracker.knows_silo ? 0 : 1);
+
+    if (tracker.are_all_draining) {
+        answer_find(&call->answer, found, 0, QVT_EMPTY_ALL_DRAINING);
+    } else {
+        answer_find(&call->answer, found, tracker.knows_silo ? 2 : 0, tracker.knows_silo ? 0 : 1);
+    }
     if (tracker.is_cut) {
         answer_find_age(&call->answer);
     }

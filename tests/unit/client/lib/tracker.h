@@ -20,6 +20,7 @@ struct tracker {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool knows_silo;
+    bool are_all_draining;       /* finds get no silo, for this reason */
     qvt_status heartbeat_status; /* OK: by knows_silo */
     qvt_status register_status;
     bool hold_registers;
