@@ -100,8 +100,8 @@ static bool read_enum(struct flag_parse *parse, const struct flag *flag, const P
     return flags_fail(parse, "%s: '%s' is not one of %s", flag->name, UTF8_SHORT_TEXT(text), names);
 }
 
-/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be
- * removed, or if it is not a version. */
+/* Removes 'v' and leading zeros, because messages have versions in their plain form. Returns the text itself if nothing
+ * has to be removed, or if it is not a version. */
 static char *plain_version(struct arena *memory, char *text)
 {
     struct semver version;

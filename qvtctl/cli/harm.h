@@ -34,7 +34,7 @@ struct harm_check {
 };
 
 /* Adds the harms of a change, which is one of the messages that CheckChangeRequest takes. All calls for one check take
- * at most 2 s together. If the tracker fails, refuses or is too old, this adds and prints nothing. */
+ * at most 2 s together. If the tracker fails or refuses, this adds and prints nothing. */
 void harm_find(struct harm_check *check, const ProtobufCMessage *change);
 
 /* The same for a release of this service. */

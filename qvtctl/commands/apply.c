@@ -69,16 +69,10 @@ static void show_report(const struct invocation *invocation, const policy_list *
         }
     }
 
-    /* The report begins with the policies of the request, in their order. */
+    /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
-        if (!invocation->settings->json) {
-            show_policy(invocation->memory, applied->policies[i], request->dry_run);
-        }
-        if (i < request->n_policies) {
-            /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
-            policy_show_inherited(invocation->memory, invocation->settings->json || applied->policies[i]->after == NULL,
-                                  request->policies[i], policy_after(before, applied->policies[i]), general);
-        }
+        show_policy(invocation->memory, applied->policies[i], request->dry_run);
+        policy_show_inherited(invocation->memory, applied->policies[i]->after, general);
     }
 }
 
@@ -128,7 +122,9 @@ static enum exit_code send_file(struct session *session, const struct invocation
         return policy_file_report(&options->file, &session->error);
     }
 
-    show_report(invocation, before, answer->report);
+    if (!invocation->settings->json) {
+        show_report(invocation, before, answer->report);
+    }
     undo_warn_of_policies(&check, &change);
     policy_effect_warn(&(struct service_lookup){.session = session}, &change);
 

@@ -185,17 +185,13 @@ static void add_expiry(struct text_table *table, const Quark__Version__V1__GetCl
         [EXPIRY_PAUSE_NEW_LEASES] = "running; every silo got a new lease, and some have sent no heartbeat since",
     };
 
-    /* An older tracker says only whether there is a pause, and a newer one may have other reasons. */
-    unsigned reason = answer->expiry_paused ? EXPIRY_PAUSE_SILENT_SILOS : EXPIRY_PAUSE_UNSPECIFIED;
-    if ((int)answer->expiry_pause > EXPIRY_PAUSE_UNSPECIFIED &&
-        (size_t)answer->expiry_pause < sizeof texts / sizeof texts[0]) {
-        reason = (unsigned)answer->expiry_pause;
-    }
+    const size_t reason = (size_t)answer->expiry_pause;
+    const char *text = reason < sizeof texts / sizeof texts[0] ? texts[reason] : "paused";
 
     char room[24];
     const Google__Protobuf__Duration *left = answer->expiry_pause_left;
     table_add_text(table, "expiry");
-    table_add_styled(table, reason == EXPIRY_PAUSE_UNSPECIFIED ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", texts[reason],
+    table_add_styled(table, reason == EXPIRY_PAUSE_UNSPECIFIED ? STYLE_PLAIN : STYLE_BAD, "%s%s%s", text,
                      left != NULL ? "; this state ends within " : "", left != NULL ? show_duration(left, room) : "");
 }
 
@@ -256,9 +252,6 @@ static void add_all_problems(struct text_table *table, const Quark__Version__V1_
     for (size_t i = 0; i < answer->n_problem_counts; i++) {
         add_problems(table, answer, answer->problem_counts[i]);
     }
-
-    /* An older tracker has only warnings. Those of a newer one are among its problems. */
-    show_add_warnings(table, answer->warnings, answer->n_problem_counts == 0 ? answer->n_warnings : 0);
 }
 
 static void add_cluster_facts(struct text_table *table, const Quark__Version__V1__GetClusterStatusResponse *answer)

@@ -107,7 +107,7 @@ const struct command command_drain_cancel = {
 
 /* ---- silo drain ---- */
 
-/* The silos drain, whatever the stop check says. Older trackers do not have the check. */
+/* The silos drain, whatever the stop check says, and also if that check fails. */
 static enum exit_code drain_at_once(struct session *session, const struct invocation *invocation,
                                     const struct selection *selection)
 {

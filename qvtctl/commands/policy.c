@@ -188,7 +188,7 @@ static enum exit_code send_get(struct session *session, const struct invocation 
 
     Quark__Version__V1__ListServicesRequest *request = ask_new_request(session, &rpc_list_services);
     request->name = command_or_empty(invocation->argument);
-    /* The tracker refuses a name that no service can have, and an old tracker refuses the call. */
+    /* The tracker refuses a name that no service can have. */
     const Quark__Version__V1__ListServicesResponse *services = ask_tracker(session, &rpc_list_services, &request->base);
     if (session_is_unreachable(session->error.status)) {
         return ask_report(session);

@@ -22,9 +22,7 @@ void policy_mark_for_export(policy_message *policy);
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
                                    const policy_message *general, bool is_service, bool ignores_mode);
 
-/* Prints a line for each key that `stored` inherits, unless `only_warns`. Warns of each key that only `asked` would
- * inherit, which happens with an old tracker. Prints nothing if `stored` is NULL or the cluster's default. */
-void policy_show_inherited(struct arena *memory, bool only_warns, const policy_message *asked,
-                           const policy_message *stored, const policy_message *general);
+/* Prints a line for each key that `stored` inherits. Prints nothing if `stored` is NULL or the cluster's default. */
+void policy_show_inherited(struct arena *memory, const policy_message *stored, const policy_message *general);
 
 #endif

@@ -93,7 +93,6 @@ struct followed {
     size_t count;
 };
 
-/* Older trackers know rollouts only by their types, so the request names a type beside the number. */
 static void add_followed(const struct invocation *invocation, struct followed *followed, const char *actor_type,
                          uint64_t number)
 {

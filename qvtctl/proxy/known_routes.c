@@ -173,9 +173,8 @@ static bool add_silos(struct known_routes *known, const struct type_table *table
     return has_missing;
 }
 
-/* The tracker cannot report that another silo has taken the address of a missing silo. A tracker of 0.3.0 does not
- * report it for an expired silo either. A living silo that has lost its address is closed, and its pins must not lead
- * to the other silo. */
+/* The tracker cannot report that another silo has taken the address of a missing silo. A living silo that has lost its
+ * address is closed, and its pins must not lead to the other silo. */
 static void forget_displaced(struct known_silo *silo, const struct type_table *table)
 {
     const bool is_gone = silo->contact >= CONTACT_EXPIRED,

@@ -17,7 +17,7 @@ QVT_MUST_CHECK qvt_status checks_read(struct release *release, const struct buil
  * error. */
 QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves);
 
-/* Why silos of the release's own build do not pass. An earlier tracker or proxy reports no status. */
+/* Why silos of the release's own build do not pass. */
 struct check_faults {
     unsigned status;  /* the HTTP status of a failed check, or 0 */
     bool may_warm_up; /* a silo has never passed, and its time for that is not over */

@@ -95,7 +95,7 @@ void lost_pins_begin(struct release *release)
 
 /* ---- counting ---- */
 
-/* An older proxy does not list the users. No proxy lists a user who has only got a pin, or only holds a stream open. */
+/* A proxy does not list a user who has only got a pin, or only holds a stream open. */
 static bool has_drain_ended_used_pins(const proxied_silo *silo)
 {
     const Quark__Version__V1__PinnedUsers *pins = silo->pinned_users;

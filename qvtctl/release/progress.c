@@ -63,7 +63,6 @@ static bool is_line_due(const struct progress *progress, const struct release *r
     switch ((enum proto_rollout_wait)progress->wait) {
     case ROLLOUT_WAIT_NOTHING:
     case ROLLOUT_WAIT_OPERATOR: return false; /* the next step or the result follows at once */
-    case ROLLOUT_WAIT_UNSPECIFIED:            /* an older tracker does not tell the kind of wait */
     case ROLLOUT_WAIT_APPROVAL:
     case ROLLOUT_WAIT_RESUME: return true;
     case ROLLOUT_WAIT_TIME: break;

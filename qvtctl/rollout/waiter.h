@@ -30,7 +30,7 @@ struct rollout_waiter {
 struct rollout_observation {
     const rollout_answer *answer;   /* NULL: there is no rollout to the version or build */
     const service_message *service; /* NULL: no service has the name */
-    need_message **needs;           /* the service's needed builds; an older tracker lists none */
+    need_message **needs;           /* the service's needed builds */
     size_t need_count;
     bool is_current;
     bool is_rejected;

@@ -18,7 +18,7 @@ struct pins_view {
     bool has_proxies, have_proxies_stopped, lacks_reports, is_taken, is_connected, is_rolled_back;
 };
 
-/* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */
+/* The last answer about the proxies of one actor type. */
 struct proxies_view {
     int64_t asked_ms; /* when the wrapper asked; 0: there is no answer */
     bool is_complete; /* the tracker knows all proxies */

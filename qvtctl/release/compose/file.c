@@ -243,7 +243,7 @@ static enum outcome check_own_network(const struct compose *self, const struct d
     return OUTCOME_OK;
 }
 
-/* A file with the wrapper gets only a warning, because files of 0.4.0 must keep working. */
+/* A file with the wrapper gets only a warning, because the manual of 0.9.0 allows such a file. */
 static enum outcome check_pre_start(const struct compose *self)
 {
     static const char fault[] = "has pre_start hooks, which Compose skips while an old container runs; make each a "

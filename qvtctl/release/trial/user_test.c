@@ -48,7 +48,6 @@ struct call_counter {
     bool has_test_ended;
     bool can_count; /* some proxy has its `calls_before` */
     bool has_reached_build;
-    bool is_tracker_old;
     bool lacks_reports; /* at the last poll */
 };
 
@@ -100,7 +99,6 @@ static qvt_status read_reports(struct call_counter *counter)
             return release->session->error.status;
         }
 
-        counter->is_tracker_old |= answer->proxies > answer->n_tester_calls;
         counter->lacks_reports |= answer->incomplete != 0;
         reports += answer->n_tester_calls;
         for (size_t i = 0; i < answer->n_tester_calls; i++) {
@@ -133,8 +131,7 @@ static enum outcome await_reports(struct call_counter *counter)
             }
         }
 
-        if (!counter->lacks_reports || counter->has_reached_build || counter->is_tracker_old ||
-            is_test_needless(release)) {
+        if (!counter->lacks_reports || counter->has_reached_build || is_test_needless(release)) {
             break;
         }
         rollout_waiter_sleep();
@@ -222,9 +219,8 @@ enum outcome user_test_run(struct release *release, const char *token, struct tr
         return OUTCOME_OK;
     }
     if (!counter.can_count) {
-        *verdict = trial_verdict_make(TRIAL_CANNOT_TELL, "--test has not run, because %s",
-                                      counter.is_tracker_old ? "the tracker is too old to count the requests of testers"
-                                                             : "no proxy reports the requests of the service");
+        *verdict = trial_verdict_make(TRIAL_CANNOT_TELL,
+                                      "--test has not run, because no proxy reports the requests of the service");
         return OUTCOME_OK;
     }
 

@@ -107,7 +107,7 @@ class NewClusters(Case):
         self.addCleanup(has_ended.set)
 
         for list_clusters in (
-            lambda _, call: call.abort(grpc.StatusCode.UNIMPLEMENTED, "too old"),
+            lambda _, call: call.abort(grpc.StatusCode.UNIMPLEMENTED, "no such method"),
             lambda _, call: call.abort(grpc.StatusCode.PERMISSION_DENIED, "not allowed"),
             lambda _, call: has_ended.wait(),
         ):
