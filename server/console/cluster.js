@@ -163,15 +163,8 @@ export const homedTypes = derived(() => [...new Set(livingSilos().flatMap(({ act
 /** @returns {Answer<Identity>} */
 export const identity = () => ask('whoami', () => read('whoami', { cluster: clusterName }));
 
-/** Behind a load balancer, an older tracker may answer. It must not look as if the cluster had no problem. */
-async function readStatus() {
-  const answer = await read(inCluster('status'));
-  if (!answer.problems) throw new Error('An older tracker has answered, which lists no problems.');
-  return answer;
-}
-
 /** @returns {Answer<Message<'GetClusterStatusResponse'>>} */
-export const status = () => ask('status', readStatus);
+export const status = () => ask('status', () => read(inCluster('status')));
 /** @returns {Answer<Message<'ActorTypeVersion'>[]>} */
 export const versions = () => askList('versions');
 
@@ -212,7 +205,7 @@ export const unprovenProblemOf = ({ service, actorTypes }) => status().value?.pr
 /** The share that the target still has after a rollback. @param {Rollout} rollout */
 export const shareLeftOf = rollout => rollout.state === 'ROLLOUT_STATE_ROLLED_BACK' && unprovenProblemOf(rollout) && realShareOf(rollout) || undefined;
 
-/** An older tracker leaves `stepState` as it is when it takes a step. @param {Rollout} rollout */
+/** In a record stored by 0.1.0, `stepState` may be that of an earlier step. @param {Rollout} rollout */
 export const stepStateOf = ({ step, stepState }) => stepState?.step === step ? stepState : undefined;
 /** The share that the old version has got back in the last step, because of a suspicion. @param {Rollout} rollout */
 export const controlOf = rollout => stepStateOf(rollout)?.controlBasisPoints ?? 0;
@@ -266,7 +259,7 @@ export function nameOf(rollout) {
 export const releaseName = rollout => rollout.service
   ? `${rollout.service}, ${buildName(rollout.fromBuild)} to ${buildName(rollout.targetBuild)}` : nameOf(rollout);
 
-/** The crashes that the record names. An older tracker names only the last silo, without a time. @param {Rollout} rollout */
+/** The crashes that the record names. A record stored by 0.1.0 names only the last silo, without a time. @param {Rollout} rollout */
 export const crashList = ({ crashes, currentCrashes }) => [crashes, currentCrashes].flatMap((all, index) => {
   /** @type {Message<'Crash'>[]} */
   const named = all?.processes && all.last.length === 0 ? [{ siloId: all.siloId }] : all?.last ?? [];

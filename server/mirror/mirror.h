@@ -195,7 +195,7 @@ const struct mirror_silo *mirror_other_build_at_address(const struct mirror *mir
 /* A version as answers show it. */
 struct mirror_version {
     qvt_slice text;  /* as the silo wrote it */
-    qvt_slice plain; /* without 'v' and leading zeros, for older programs; the same memory if that is the text */
+    qvt_slice plain; /* without 'v' and leading zeros, as answers have it; the same memory if that is the text */
 };
 
 /* The silo and the version behind a placement_candidate, from which the answer is encoded. Both are borrowed. */

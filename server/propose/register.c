@@ -55,7 +55,7 @@ static qvt_status read_request(struct registration *registration, const request_
 }
 
 /* Whether the process registers for the first time. Only then are its names checked. A process that registers again may
- * have names that only an older tracker accepted, and the store may have lost its record. */
+ * have odd names that were stored by an early release, and the store may have lost its record. */
 static bool is_first_registration(const struct registration *registration)
 {
     return registration->held == 0;

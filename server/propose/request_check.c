@@ -67,8 +67,8 @@ qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct 
 
 /* ---- names ---- */
 
-/* Earlier trackers accepted more names. A name that the cluster has already stays valid, so that no running silo is
- * refused. */
+/* Names stored by early releases may break today's rules. A name that the cluster has already stays valid, so that no
+ * running silo is refused. */
 
 /* Whether the silo's record has this text in the field. */
 static bool is_recorded(const struct mirror_silo *silo, uint32_t number, qvt_slice text)

@@ -8,7 +8,6 @@
 
 struct teardown {
     struct team *team;
-    bool is_older_qvtctl; /* This run models an older qvtctl, which does not ask which builds callers need. */
     struct call *poll;    /* The ListServices call in flight, or NULL. */
     int64_t next_poll_us; /* When the next ListServices call is due. */
 

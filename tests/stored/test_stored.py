@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """Today's tracker opens the SQLite file, the Redis dump and the snapshot of each release."""
 
+import contextlib
 import os
+import sqlite3
 import time
 from pathlib import Path
 
@@ -11,6 +13,8 @@ from stored import CLUSTERS, FLAGS, HERE, HOME_FLAGS, RELEASES, ROLLOUTS, ask, p
 
 from clock import SteppedClock
 from redis_harness import RedisServer
+
+FORMAT = 4
 
 
 def register_silos(server, snapshot):
@@ -67,6 +71,8 @@ class Stored(SceneCase):
                 file.write_bytes(read_packed(HERE / release.name / "sqlite.db.gz"))
 
                 self.expect_whole(release, f"sqlite:{file}", stored)
+                with contextlib.closing(sqlite3.connect(file)) as database:
+                    self.assertEqual((FORMAT,), database.execute("PRAGMA user_version").fetchone())
 
     def test_each_redis_dump_opens_whole(self):
         for release in RELEASES:
@@ -80,6 +86,9 @@ class Stored(SceneCase):
                     self.assertEqual(len(part.records), sum("/" in key for key in keys), "the list of records is incomplete")
 
                 self.expect_whole(release, redis.url, stored)
+                for cluster in CLUSTERS:
+                    fields = redis.cli("HMGET", f"{{qvt:{cluster}}}:records", "format", "hold", "unshared", "unshared4")
+                    self.assertEqual(str(FORMAT), fields)
 
     def test_each_snapshot_is_restored_whole(self):
         for release in (release for release in RELEASES if release.stores >= ROLLOUTS):

@@ -5,7 +5,7 @@
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 
-/* Adds the version as the silo wrote it, if older programs need it in another form. */
+/* Adds the version as the silo wrote it, if that differs from its plain form. */
 static void encode_version_as_typed(struct encoder *encoder, uint32_t number, const struct mirror_version *version)
 {
     if (version->text.data != version->plain.data) {

@@ -70,7 +70,7 @@ static qvt_status read_filter(struct filter *filter, const list_request *request
     return QVT_OK;
 }
 
-/* Without filters this is 0, so that the page tokens of older trackers stay good. */
+/* Without filters this is 0, as in the page tokens of a tracker of 0.9.0. */
 static uint64_t hash_filter(const struct filter *filter)
 {
     uint64_t times =

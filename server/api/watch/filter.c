@@ -208,7 +208,8 @@ static bool matches_other_record(const struct watch_filter *filter, uint32_t kin
     return !of_a_type || watch_names_type(filter->names, key);
 }
 
-bool watch_filter_knows(const struct watch_filter *filter, uint32_t kind)
+/* Watchers get no records of other kinds. */
+static bool wants_kind(const struct watch_filter *filter, uint32_t kind)
 {
     return !record_is_for_upgrades(kind) || (kind < 32 && (filter->kinds >> kind & 1) != 0);
 }
@@ -217,17 +218,12 @@ bool watch_filter_matches_whole(const struct watch_filter *filter, const struct 
 {
     bool whole = watch_names_nothing(filter->names);
     for (size_t i = 0; whole && i < change->put_count; i++) {
-        whole = watch_filter_knows(filter, image_kind(change->puts[i]));
+        whole = wants_kind(filter, image_kind(change->puts[i]));
     }
     for (size_t i = 0; whole && i < change->delete_count; i++) {
-        whole = watch_filter_knows(filter, change->deletes[i].kind);
+        whole = wants_kind(filter, change->deletes[i].kind);
     }
     return whole;
-}
-
-bool watch_filter_matches_type(const struct watch_filter *filter, qvt_slice actor_type)
-{
-    return watch_names_nothing(filter->names) || watch_names_type(filter->names, actor_type);
 }
 
 bool watch_filter_matches_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count)
@@ -248,7 +244,7 @@ enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_
         return watch_names_report(filter->names, &(struct watch_silo){key, image != NULL, has_type, had_type});
     }
 
-    if (!watch_filter_knows(filter, kind)) {
+    if (!wants_kind(filter, kind)) {
         return WATCH_REPORTS_NOTHING;
     }
     if (!watch_names_nothing(filter->names) && !matches_other_record(filter, kind, key)) {

@@ -55,14 +55,8 @@ void watch_filter_unref(struct watch_filters *filters, struct watch_filter *filt
 enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_t kind, qvt_slice key,
                                       const struct image *image, bool had_type);
 
-/* Whether the watchers know records of this kind. They get no records of other kinds. */
-bool watch_filter_knows(const struct watch_filter *filter, uint32_t kind);
-
 /* Whether the watchers get all records of the change. */
 bool watch_filter_matches_whole(const struct watch_filter *filter, const struct change *change);
-
-/* Whether the watch is about this actor type, by its name or because the filter is empty. */
-bool watch_filter_matches_type(const struct watch_filter *filter, qvt_slice actor_type);
 
 /* Whether any of the actor types is asked for. */
 bool watch_filter_matches_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count);

@@ -291,7 +291,7 @@ qvt_status harms_of_changes(struct harms *harms, struct needs *needs, const stru
 
 static bool service_runs(const struct mirror *mirror, qvt_slice name)
 {
-    return mirror_family_silo(mirror, name, 0, NULL) != NULL;
+    return mirror_family_silo(mirror, name, 0) != NULL;
 }
 
 /* Sets *out to a running service that has a similar name or a similar type, or to NULL. */

@@ -1,7 +1,7 @@
 /* The invariants of homes. Begin to read at their list, at the end of the file.
  *
  * They say which records of homes a log may have, and how one change may alter them. The plan (rules/homes) and the
- * commands (server/propose/homes) keep them. An older tracker on the same store may break them, so a tracker must not
+ * commands (server/propose/homes) keep them. Records stored by early releases may break them, so a tracker must not
  * assert them.
  *
  * The records do not tell when a lease ends. tests/simulation/homes_judge.c checks that no two silos with leases run

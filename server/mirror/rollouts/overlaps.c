@@ -197,7 +197,7 @@ static void keep_original(void *data, const struct service_overlap *overlap)
 
 const struct mirror_service *mirror_find_original(const struct mirror *mirror, qvt_slice service)
 {
-    const struct mirror_silo *silo = mirror_family_silo(mirror, service, 0, NULL);
+    const struct mirror_silo *silo = mirror_family_silo(mirror, service, 0);
     if (silo == NULL) {
         return NULL;
     }

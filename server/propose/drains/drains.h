@@ -14,10 +14,6 @@ QVT_MUST_CHECK qvt_status drains_on_commit(struct draft *draft, uint32_t event);
  * record again, so that the tracker will not cancel it. */
 QVT_MUST_CHECK qvt_status drains_take_from_release(struct draft *draft, const struct mirror_silo *silo);
 
-/* Whether the request drains the silo only because a release no longer needs its build. */
-bool drains_is_for_release(const struct draft *draft, const Quark__Version__V1__DrainSiloRequest *request,
-                           const struct mirror_silo *silo);
-
 /* Refuses a release's drain of the silo if callers need its build. The reason is BUILD_NEEDED, and the status
  * UNAVAILABLE if the need is brief, or else FAILED_PRECONDITION. */
 QVT_MUST_CHECK qvt_status drains_check_release(const struct draft *draft, const struct mirror_silo *silo);

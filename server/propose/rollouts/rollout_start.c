@@ -80,7 +80,7 @@ static qvt_status check_time(const Google__Protobuf__Duration *time, const char 
     return QVT_OK;
 }
 
-/* With `step_time`, a single empty step counts as no steps. */
+/* With `step_time`, a single empty step counts as no steps. The qvtctl of 0.9.0 sends such a step. */
 static size_t count_steps(const rollout_message *asked)
 {
     const step_message *only = asked->step_time != NULL && asked->n_steps == 1 ? asked->steps[0] : NULL;

@@ -381,7 +381,7 @@ void planner_on_silo(struct replica *replica, const struct mirror_silo *before, 
         return;
     }
 
-    /* An older tracker registers a holder again without its wish for homes, so the names of its types count too. */
+    /* A holder's record stored by early 0.1.0 lacks its wish for homes, so the names of its types count too. */
     if (before != NULL) {
         bool has_planned_type = outdate_types(replica, before);
         if (has_planned_type || mirror_silo_homed(before) != HOMED_NOT) {

@@ -383,7 +383,8 @@ void redis_collect(struct store_log *base, const char *key, store_on_collect on_
 
 /* ---- the saved part ---- */
 
-/* All replicas publish the part under one name. It expires, because older trackers do not delete it with its cluster. */
+/* All replicas publish the part under one name. It expires, because a part stored by an early release may have outlived
+ * its cluster. */
 #define SAVED_KEY "saved"
 #define SAVED_NAME "all"
 #define SAVED_TTL_MS (UINT32_C(45) * 24 * 60 * 60 * 1000)

@@ -1,7 +1,7 @@
 /* The saved parts of each cluster, in the table `saved`.
  *
- * The first save creates the table, so a file without it opens even on a full disk. Older trackers ignore the table.
- * They may delete a cluster and give its id to another one, so each row also names its history. */
+ * The first save creates the table, so a file without it opens even on a full disk. In a file stored by 0.6.0 or
+ * earlier, another cluster may have got the id of a deleted one. So each row also names its history. */
 #include <stdlib.h>
 
 #include "base/wire.h"

@@ -50,6 +50,25 @@ class OneRedis(Case):
             for tracker in trackers:
                 until(lambda tracker=tracker: found(tracker) == {"old", "new"})
 
+    def test_todays_tracker_raises_each_format_and_the_waiting_services_begin(self):
+        for number in "123":
+            with self.subTest(format=number), RedisServer() as redis:
+                old = self.run_tracker(BEFORE, redis.url)
+                qvtctl(BEFORE, old, "policy", "set", "Other", "--mode=minor")
+                self.assertEqual(0, old.stop())
+
+                # A cluster looks like this if a tracker that knows only this format has used it.
+                redis.cli("HSET", RECORDS, "format", number)
+                redis.cli("HDEL", RECORDS, "unshared", "unshared4")
+                old.start()
+                register_build(old, "a")
+                self.assertEqual((number, []), (redis.cli("HGET", RECORDS, "format"), builds(old)))
+
+                new = self.run_tracker(TODAY, redis.url)
+                until(lambda: builds(new) == ["a proven"] == builds(old))
+                self.assertEqual("4", redis.cli("HGET", RECORDS, "format"))
+                self.assertEqual((0, 0), (old.stop(), new.stop()))
+
     def test_the_old_tracker_knows_services_in_a_cluster_that_it_creates_beside_todays(self):
         redis = self.enterContext(RedisServer())
         new, old = self.run_tracker(TODAY, redis.url), self.run_tracker(BEFORE, redis.url)

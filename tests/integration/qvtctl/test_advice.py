@@ -14,7 +14,6 @@ from advice_case import AdviceCase, new_process, schema
 from exit_codes import DONE
 from harness import qvtctl
 from homes_case import pb
-from redis_harness import RedisServer
 
 OVERLOAD = {"cpuPercent": 100, "memoryPercent": 100, "latencyMs": 5000}
 RELEASE = "release orders v2 --start true --stop true --for 60s"
@@ -668,28 +667,6 @@ class Backups(AdviceCase):
         self.follow(self.output_of(f"snapshot restore {self.file}"), "rollout skip")
         harness.until(lambda: self.state() == "COMPLETED")
         self.expect_restore("v2")
-
-
-class Formats(AdviceCase):
-    """The advice asks the user to add the address of Redis, which the tracker does not reveal."""
-
-    def setUp(self):
-        super().setUp()
-        self.redis = self.enterContext(RedisServer())
-        self.server = self.serve("--redis-format=3", store=self.redis.url)
-        self.build("v1")
-        self.call()
-
-    def upgrade(self, text, more=""):
-        command = re.search("`(qvtctl store upgrade.*?)`", text)[1]
-        self.paste_all([f"{command} --redis 127.0.0.1:{self.redis.port} {more}"])
-        harness.until(lambda: not self.problems("SERVICE_UNGUARDED"))
-
-    def test_service_unguarded(self):
-        self.upgrade(self.do("status"), "--yes")
-
-    def test_a_setting_that_needs_a_newer_format(self):
-        self.upgrade(self.output_of("policy set --keep-current"))
 
 
 class FailingCalls(AdviceCase):

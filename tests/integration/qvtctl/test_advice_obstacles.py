@@ -18,7 +18,6 @@ from harness import until
 from homes_case import pb
 from login_shop import Shop
 from qvtctl_case import last_line
-from redis_harness import RedisServer
 
 RELEASE_FLAGS = "--start true --stop true --for 50s"
 RELEASE = f"release orders v2 {RELEASE_FLAGS}"
@@ -320,19 +319,6 @@ class Refusals(RolloutCase):
         self.build("v3", info=schema(2))
         until(lambda: set(self.caller.next_picks()) == {"v3"})
         self.assertEqual(0, self.caller.lost)
-
-    def test_redis_has_format_1(self):
-        redis = self.enterContext(RedisServer())
-        self.server = self.serve("--redis-format=1", store=redis.url)
-        self.silo("a", info=schema(1))
-        self.call()
-
-        refusal = self.output_of("floor set Order 1")
-        self.assertIn("a format that older trackers can read", refusal)
-        command = re.search("`(qvtctl store upgrade.*?)` with your --redis flags", refusal)[1]
-        self.paste_all([f"{command} --redis 127.0.0.1:{redis.port}"])
-        until(lambda: "store upgrade" not in self.output_of("floor set Order 1"))
-        self.do("floor set Order 1")
 
 
 class Homes(homes_case.HomesCase, AdviceCase):

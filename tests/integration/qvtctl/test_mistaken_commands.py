@@ -44,7 +44,7 @@ class EmptyCluster(Case):
             *(f"silo {verb} a" for verb in "register update cordon stage uncordon drain unregister".split()),
             *(f"rollout {verb} Order" for verb in "start pause resume advance approve freeze rollback".split()),
             "release shop b", "release compose shop", "release kubernetes shop", "floor set Order 2", "heartbeat a",
-            "drain cancel a", "actor move Order x", "expiry resume", "store upgrade", "silo run -- true",
+            "drain cancel a", "actor move Order x", "expiry resume", "silo run -- true",
         ):
             with self.subTest(line):
                 code, out, err = self.type(f"--cluster= {line}", QVT_CLUSTER="staging")

@@ -19,7 +19,7 @@ class Reports(GuardCase):
         self.pins, self.reports, self.silos = pins, 0, {}
         self.ctl("policy", "set", "Order", "--steps", steps)
         self.deploy("old")
-        until(lambda: self.server.curl("GET", "/v1/services").json["services"])  # Redis first gets a higher format
+        until(lambda: self.server.curl("GET", "/v1/services").json["services"])
         self.report("old")
 
     def report(self, silo_id, placed=0, own=(0, 0), more=None, **sums):

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """Who made which administrative change; state floors; and watches of clients that do not know the records of upgrades."""
 
-import grpc
-
 from imports import harness
 from grpc_watch import Watch
 
@@ -106,7 +104,7 @@ class Audit(harness.TestCase):
         self.assertEqual([[None, 3], [3, 2], [2, None]], floors)
 
 
-class OldWatches(harness.TestCase):
+class WatchedKinds(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.server = self.serve("--watch-progress=200ms")
@@ -135,28 +133,6 @@ class OldWatches(harness.TestCase):
         self.set_floor(2)
         revisions = (message.position.revision for message in filtered.call if message.WhichOneof("event") == "progress")
         self.assertEqual(2, next(revision for revision in revisions if revision != 1))  # one may have come before the write
-
-    def expect_end(self, watch):
-        with self.assertRaises(grpc.RpcError) as raised:
-            watch.next("nothing")
-        self.assertEqual(grpc.StatusCode.UNIMPLEMENTED, raised.exception.code())
-
-    def test_a_client_that_answers_finds_without_knowing_states_must_ask_the_tracker(self):
-        knows = self.watch([self.messages.RecordKind.Value("RECORD_KIND_ACTOR_TYPE")], types=["Order"])
-        counts, counts_others, listens = self.watch(types=["Order"]), self.watch(types=["Cart"]), self.watch(types=["Order"])
-        for watch, actor_type in ((knows, "Order"), (counts, "Order"), (counts_others, "Cart")):
-            watch.next("walk_end")
-            watch.count(actor_type)
-        for watch in (counts, counts_others):
-            watch.next("progress")
-        self.set_floor(1)
-        self.expect_end(counts)
-        late = self.watch(types=["Order"])
-        late.next("walk_end")
-        late.count("Order")
-        self.expect_end(late)
-        for watch in (knows, counts_others, listens):
-            watch.next("progress")
 
 
 if __name__ == "__main__":

@@ -168,19 +168,6 @@ class TestMemory(HomesCase, OnEveryStore):
         self.assertEqual([0, 0, 0], [count(), count(actor_types=[TYPE]), count(silo_ids=["a"], **asks)])
         self.assertEqual([64, 32], [count(**asks), count(actor_type_prefixes=["Ca"], **asks)])
 
-    def test_a_client_that_does_not_know_homes_must_ask_for_each_find(self):
-        def watch():
-            counts = pb.WatchRequest(counts=[pb.DemandCount(actor_type=TYPE, finds=1)])
-            first = pb.WatchRequest(actor_types=[TYPE], record_kinds=[pb.RECORD_KIND_ACTOR_TYPE])
-            return server.stub().Watch(iter([first, counts]), timeout=harness.PATIENCE_S)
-
-        server = self.tracker()
-        earlier = watch()
-        next(earlier)
-        self.silo(server, "a")
-        self.refused("UNIMPLEMENTED", list, earlier)
-        self.refused("UNIMPLEMENTED", list, watch())
-
     def test_bad_registrations_change_nothing(self):
         def group(**fields):
             first = pb.HomeBlock(groups=[pb.SlotGroup(**{"slots": 1, "holder": 1, "term": 5, **fields})])

@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """What keeps and protects the standing of builds: credentials, snapshots, SQLite, watches of old callers, and metrics."""
 
-import contextlib
 import re
-import sqlite3
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -290,19 +288,6 @@ class OldBuilds(Case):
     def test_the_release_of_a_recent_build_takes_no_steps(self):
         self.assertIn("takes no steps", self.release("c", "--for", "3s").stdout)
         self.await_current("c")
-
-
-class Files(Case):
-    def test_the_first_service_raises_the_format_and_nothing_lowers_it(self):
-        store = self.sqlite()
-        self.begin(store=store)
-        self.register("a-1")
-        self.ok("PUT", "/v1/policy", {"policy": {"rollout": {"steps": [{"basisPoints": 10000}]}}})
-        self.server.restart()
-        self.assertEqual([("a", "PROVEN")], self.standings())
-        self.server.stop()
-        with contextlib.closing(sqlite3.connect(store.removeprefix("sqlite:"))) as file:
-            self.assertEqual((4,), file.execute("PRAGMA user_version").fetchone())
 
 
 class Metrics(Case):

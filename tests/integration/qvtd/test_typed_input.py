@@ -6,7 +6,7 @@ from pathlib import Path
 
 from imports import harness
 
-# What people type, what programs of before can read, and what the tracker sends beside it.
+# What people type, its plain form, and what the tracker sends beside it.
 TYPED = {"v1.2.3": "1.2.3", "2024.01.05": "2024.1.5", "24.04": "24.4", "v24.04-rc.01+007": "24.4-rc.1+007"}
 PLAIN = ["1.2.3", "2.1", "1.2.3.4", "1.0.0-0a.1"]
 GENERIC = "Shop.CacheActor`2[[" + "System.String, Version=8.0.0.0, Culture=neutral, PublicKeyToken=7cec85d7bea7798e],[" * 8 + "]]"

@@ -28,10 +28,8 @@ class TestBuilds(redis_harness.TestCase):
         self.trackers = [self.replica(self.redis.url, "--build-gone-after", "3s", long_leases=False) for _ in range(2)]
         self.one, self.two = self.trackers
         self.deploy("old", "1.0.0")
-        self.assertEqual("2", self.redis.cli("HGET", "{qvt:default}:records", "format"))
         steps = [{"basisPoints": 5000, "time": first_step}, {"basisPoints": 10000, "time": "0s"}]
         self.assertEqual(200, self.one.curl("PUT", "/v1/policy", {"policy": {"rollout": {"steps": steps}}}).status)
-        self.assertEqual("3", self.redis.cli("HGET", "{qvt:default}:records", "format"))
         until(lambda: self.two.curl("GET", "/v1/actor-types/Library/state").json.get("state", {}).get("currentVersion"))
 
     def deploy(self, name, version):

@@ -99,11 +99,6 @@ class TestHomes(redis_harness.TestCase, HomesCase, OnEveryStore, OnDurableStores
         until(lambda: shares(server))
         self.assertGreater(time.monotonic(), a.lease_end)
 
-    def test_the_format_of_older_trackers_has_no_homes(self):
-        server = self.tracker("--redis-format=1")
-        self.assertIn("store upgrade", self.refused("STORE_FORMAT", self.silo, server, "a"))
-        self.silo(server, "a", homed=0)
-
 
 if __name__ == "__main__":
     redis_harness.main()

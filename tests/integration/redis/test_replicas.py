@@ -223,7 +223,7 @@ class TestReplicas(redis_harness.TestCase):
         self.assertEqual(log.returncode, 0, log.stderr)
         self.assertIn(written["position"]["storeId"] + " 1 ", log.stdout)
         kept = json.loads(self.qvtctl("store", "inspect", "-o", "json").stdout)
-        self.assertEqual((kept["format"], kept["head"].split()[:2]), ("2", [written["position"]["storeId"], "1"]))
+        self.assertEqual((kept["format"], kept["head"].split()[:2]), ("4", [written["position"]["storeId"], "1"]))
         record = json.loads(self.qvtctl("store", "inspect", "silo/s1").stdout)
         self.assertEqual(record["silo"]["actorTypeVersions"], {"T": {"version": "1.2.3"}})
         self.assertEqual(self.qvtctl("store", "inspect", "silo/none").returncode, 3)
@@ -258,81 +258,13 @@ class TestReplicas(redis_harness.TestCase):
     def test_a_newer_format_is_refused(self):
         register(self.one)
         self.assert_format_refused(5, "a newer qvtd is needed")
-        upgrade = self.qvtctl("store", "upgrade", "--yes")
-        self.assertEqual((upgrade.returncode, self.format()), (1, "5"))
-        self.assertIn("format 5", upgrade.stderr)
+        self.assertEqual("5", self.format())
 
-    def test_an_older_format_is_refused_until_it_is_raised(self):
+    def test_a_format_that_no_release_writes_is_refused_until_the_cluster_is_emptied(self):
         register(self.one)
-        self.assertEqual(self.format(), "2")
-        self.assert_format_refused(0, "qvtctl store upgrade raises it")
-        asks = self.qvtctl("store", "upgrade")
-        self.assertEqual((asks.returncode, self.format()), (2, "0"))
-        self.assertIn("--yes", asks.stderr)
-        raised = self.qvtctl("store", "upgrade", "--yes")
-        self.assertEqual((raised.returncode, raised.stdout, self.format()), (0, "format raised from 0 to 4\n", "4"))
-        register(self.one, "s2")
-        register(self.replica(self.redis.url), "s3")
-
-    def test_an_upgrade_of_the_newest_format_changes_nothing(self):
-        self.assertEqual(self.qvtctl("store", "upgrade").returncode, 3)
-        register(self.replica(self.redis.url, "--redis-format", "4"))
-        done = self.qvtctl("store", "upgrade")
-        self.assertEqual((done.returncode, done.stdout), (0, "format 4, the newest there is\n"))
-        same = self.qvtctl("store", "upgrade", "-o", "json")
-        self.assertEqual((same.returncode, json.loads(same.stdout)), (0, {"format": "4", "formatBefore": "4"}))
-
-    def test_a_cluster_keeps_its_format_until_somebody_raises_it(self):
-        register(self.replica(self.redis.url, "--redis-format", "1"))
-        register(self.one, "s2")
-        self.assertEqual(self.format(), "1")
-        self.assertEqual(self.qvtctl("store", "reset", "--yes").returncode, 0)
-        until(lambda: not self.one.curl("GET", "/v1/silos").json.get("silos"), what="the empty cluster")
-        register(self.one)
-        self.assertEqual(self.format(), "1")
-        self.assertEqual(self.qvtctl("store", "upgrade", "--yes").stdout, "format raised from 1 to 4\n")
-        register(self.one, "s2")
-        register(self.two, "s3")
-
-    def test_records_of_upgrades_wait_for_the_newer_format(self):
-        old = [self.replica(self.redis.url, "--redis-format", "1") for _ in range(2)]
-        register(old[0])
-        rollout = {"rollout": {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "T", "fromVersion": "1.2.3"}]}}
-        wants = {
-            ("PUT", "/v1/actor-types/T/state-floor"): {"stateFloor": 1},
-            ("POST", "/v1/rollouts"): rollout,
-        }
-        for (method, path), body in wants.items():
-            refused = old[1].curl(method, path, body)
-            self.assertEqual((400, "STORE_FORMAT"), (refused.status, refused.reason), refused)
-            self.assertIn("qvtctl store upgrade --yes", refused.json["message"])
-        self.assertEqual(200, old[0].curl("PUT", "/v1/policy", {"policy": {"mode": "COMPATIBILITY_MODE_MINOR"}}).status)
-        drain = [str(harness.BIN_DIR / "qvtctl"), "silo", "drain", "s1", "--endpoint", old[0].grpc]
-        drained = subprocess.run(drain, capture_output=True, text=True, timeout=30, check=False)
-        self.assertEqual(0, drained.returncode, drained.stderr)
-        self.assertEqual("SCHEDULING_DRAINING", old[0].curl("GET", "/v1/silos/s1").json["silo"]["scheduling"])
-        kinds = {field.split("/")[0] for field in self.redis.cli("HKEYS", "{qvt:default}:records").split() if "/" in field}
-        self.assertLessEqual(kinds, {"silo", "policy", "setting"})
-        self.assertFalse(old[0].curl("GET", "/v1/audit").json.get("entries"))
-        self.assertEqual(0, self.qvtctl("store", "upgrade", "--yes").returncode)
-        for (method, path), body in wants.items():
-            answer = old[1].curl(method, path, body)
-            self.assertEqual(200, answer.status, answer)
-        until(lambda: len(old[0].curl("GET", "/v1/audit").json["entries"]) == 2)
-
-    def test_a_service_raises_the_format_unless_a_flag_has_set_it(self):
-        register(self.one)
-        self.assertEqual(200, self.two.curl("PUT", "/v1/policy", {"policy": {"rollout": {"steps": [{"basisPoints": 10000}]}}}).status)
-        register(self.one, "s2", service="orders")
-        until(lambda: self.format() == "4")
-        self.assertEqual("1", self.redis.cli("HEXISTS", "{qvt:default}:records", "service/orders"))
-        pinned = self.replica(self.redis.url, "--redis-format", "3")
-        register(pinned, cluster="old", service="orders")
-        listed = pinned.curl("GET", "/v1/clusters/old/services").json
-        self.assertEqual([], listed["services"])
-        self.assertIn("qvtctl store upgrade", listed["warnings"][0])
-        self.assertEqual(0, self.qvtctl("store", "upgrade", "--yes", "--cluster", "old").returncode)
-        until(lambda: pinned.curl("GET", "/v1/clusters/old/services").json["services"])
+        self.assert_format_refused(0, "qvtctl store reset")
+        self.assertEqual((0, "4"), (self.qvtctl("store", "reset", "--yes").returncode, self.format()))
+        register(self.replica(self.redis.url), "s2")
 
     def format(self):
         return self.redis.cli("HGET", "{qvt:default}:records", "format")

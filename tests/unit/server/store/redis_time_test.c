@@ -233,24 +233,6 @@ static void uncounted_time_gives_each_lease_its_own_time_again(void)
     end();
 }
 
-/* A tracker of an earlier version noticed the uncounted time first, and let no lease end for as long as the longest. */
-static void the_hold_of_an_earlier_version_becomes_new_leases(void)
-{
-    char hold[32];
-    begin();
-    grant(7, 2000);
-    grant(8, 600000);
-    scene_advance_ms(&scene, log_one, 1900);
-    (void)snprintf(hold, sizeof hold, "%lld", (long long)scene.clock.wall_us + 600000000);
-    (void)redis_child_ask("HSET", "{qvt:one}:records", "hold", hold, NULL);
-    scene_advance_ms(&scene, log_one, 1900);
-    EXPECT_EQUAL(lapsed(), 0);
-    scene_advance_ms(&scene, log_one, 2100);
-    EXPECT_EQUAL(lapsed(), 1);
-    EXPECT_TEXT(redis_child_ask("HGET", "{qvt:one}:records", "hold", NULL), "");
-    end();
-}
-
 static void a_clock_that_steps_back_cuts_leases_to_their_own_length(void)
 {
     begin();
@@ -413,7 +395,6 @@ int main(int argc, char **argv)
 {
     static const struct suite_case cases[] = {
         SUITE_CASE(uncounted_time_gives_each_lease_its_own_time_again),
-        SUITE_CASE(the_hold_of_an_earlier_version_becomes_new_leases),
         SUITE_CASE(a_clock_that_steps_back_cuts_leases_to_their_own_length),
         SUITE_CASE(a_clock_that_steps_back_does_not_hide_what_another_replica_renews),
         SUITE_CASE(ticks_each_second_do_not_extend_leases),

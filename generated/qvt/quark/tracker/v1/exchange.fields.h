@@ -100,7 +100,6 @@ enum {
 /* quark.tracker.v1.Demand */
 enum {
     DEMAND_FIELD_SINCE_US = 1,
-    DEMAND_FIELD_LOST_US = 2,
     DEMAND_FIELD_QUESTIONS = 3,
     DEMAND_FIELD_GAP_US = 4,
 };
