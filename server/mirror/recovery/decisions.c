@@ -302,45 +302,13 @@ static void keep_awaited_readiness(struct decisions *decisions, const struct mir
     }
 }
 
-/* Records that the silo's drain is to be put back again, if the registration did not take it over. A registration
- * through an older tracker does not take it over. */
-static void keep_awaited_drain(struct decisions *decisions, const struct mirror_silo *now)
-{
-    struct image *known = images_find(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
-    bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !mirror_silo_drains(now);
-    if (!is_due) {
-        return;
-    }
-
-    struct lost_silo *lost = decisions_keep_silo(decisions, NULL, known);
-    if (lost != NULL) {
-        lost->has_drain = lost->was_emptied = true;
-        lost->drain_trail.last_us = image_origin(known).time_us;
-    }
-}
-
 /* Call it with a record that the store has. If the silo is alive, nothing waits for its registration any more. */
 static void end_wait_for_silo(struct decisions *decisions, struct image *image)
 {
     const struct mirror_silo *now = image_silo(image);
     if (now != NULL && now->status != SILO_STATUS_DEAD) {
         keep_awaited_readiness(decisions, now);
-        keep_awaited_drain(decisions, now);
         images_remove(&decisions->awaited, RECORD_KIND_SILO, now->id);
-        images_remove(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
-    }
-}
-
-static void await_drains(struct decisions *decisions, const struct change *change)
-{
-    for (size_t i = 0; i < change->put_count; i++) {
-        struct image *image = change->puts[i];
-        if (image_kind(image) != RECORD_KIND_DRAIN || drain_view(image).awaited_until_us == 0) {
-            continue;
-        }
-        if (images_put(&decisions->awaited, image) != QVT_OK) {
-            return;
-        }
     }
 }
 
@@ -348,9 +316,6 @@ void decisions_on_change(struct decisions *decisions, const struct change *chang
 {
     if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         decisions_deinit(decisions);
-    }
-    if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
-        await_drains(decisions, change);
     }
     if (!decisions_are_waiting(decisions) && decisions->awaited.table.count == 0) {
         return;
@@ -654,7 +619,6 @@ static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_
         lost->drain_trail = known->drain_trail;
         lost->has_drain = true;
     }
-    lost->was_emptied = lost->was_emptied || loss->was_emptied;
     return QVT_OK;
 }
 

@@ -39,7 +39,6 @@ struct lost_silo {
     bool has_scheduling; /* what operators set is to be put back from `silo` */
     bool has_drain;      /* the drain is to be put back from `drain` */
     bool has_ready;      /* the silo has registered again, and was ready before */
-    bool was_emptied;
 };
 
 /* Start from {0}. It holds a reference to each image. */
@@ -50,7 +49,7 @@ struct decisions {
     struct table silos;     /* struct lost_silo by silo id */
     struct image **entries; /* entries of the audit log, oldest first */
     size_t entry_count;
-    struct images awaited; /* until their silos register again: silos that were ready, and drains that were put back */
+    struct images awaited; /* the silos that were ready, until they register again */
 };
 
 void decisions_deinit(struct decisions *decisions);
