@@ -152,8 +152,9 @@ const SCENES = {
     await page.goto('/how/guard.html#at-100-');
     assert.equal(await page.locator(':target').textContent(), 'At 100 %');
 
-    await page.goto('/reference/earlier-releases.html#upgrade-the-orleans-package');
-    await see(page.locator('ol > li > pre'), 'RolloutMovesByType');
+    await page.goto('/tasks/upgrade-qvt.html');
+    await follow(page.locator('main'), 'upgrade it to 0.9.0 first');
+    await see(page.locator('ol > li > pre'), 'git worktree add');
     await screenshot(page, 'list');
   },
 
