@@ -319,7 +319,7 @@ class Releases(harness.TestCase):
                    input=f"Authorization: Bearer {token}")
 
     def test_an_installed_chart_of_the_release_before_takes_the_usual_values(self):
-        commit = Path("tests/integration/before/last_release").read_text().strip()
+        commit = (harness.ROOT / "tests/integration/before/last_release").read_text().strip()
         shell(f"git archive {commit} kubernetes/chart docker/prometheus docs/reference | tar -x -C {self.folder}")
         helm("install", "qvtd", f"{self.folder}/kubernetes/chart", values={})
         self.wait_for(1)

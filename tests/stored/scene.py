@@ -86,6 +86,12 @@ def add_drain(server):
     ask(server, "POST", "silos/leaving/drain", {"timeout": "3600s", **AUTHOR})
 
 
+def add_drain_without_record(server):
+    """The first release has no records of drains. It only marks the silo."""
+    register(server, "leaving", "Order", "1.1.0")
+    ask(server, "PATCH", "silos/leaving", {"silo": {"scheduling": "SCHEDULING_DRAINING"}})
+
+
 def add_homes(server):
     """The silo home-a holds all slots of Cart. Some are moving to home-b, and no silo ends these moves."""
     register_home(server, "home-a")
@@ -142,6 +148,9 @@ PARTS = ((ROLLOUTS, add_rollouts), (ROLLOUTS, add_drain), (ROLLOUTS, add_homes),
 
 def fill(server, release):
     add_silos(server)
+    if release.stores < ROLLOUTS:
+        add_drain_without_record(server)
+
     for needed, add in PARTS:
         if release.stores >= needed:
             add(server)

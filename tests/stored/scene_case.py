@@ -63,7 +63,10 @@ class SceneCase(harness.TestCase):
         """The tracker acts on the records, and goes on with the open work."""
         self.assertEqual({"plain", "staged"}, found(server, "Order", "version=1.0.0"))
 
-        if release.stores >= ROLLOUTS:
+        if release.stores < ROLLOUTS:
+            ask(server, "DELETE", "silos/leaving/drain")
+            self.assertIn("leaving", found(server, "Order", "version=1.0.0"))
+        else:
             self.assertEqual({"user-2"}, found(server, "User", "actorId=alice"))
             self.assertEqual({"mail-1"}, found(server, "Mail", "actorId=alice"))
             self.assertEqual({"home-a"}, found(server, "Cart", "actorId=alice"))
