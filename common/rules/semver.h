@@ -30,9 +30,9 @@ QVT_MUST_CHECK static inline bool semver_read(struct semver *out, qvt_slice text
     return semver_parse(out, text, &why) == QVT_OK;
 }
 
-/* A version as records and messages have it. `plain` has no 'v', leading zeros or blanks, so that any SemVer library can
- * read it. `typed` is what somebody wrote, and is empty if that equals `plain`. Both borrow from the given texts or
- * from `room`. */
+/* A version as records and messages have it. `plain` has no 'v', leading zeros or blanks, so that programs must read
+ * only one form. `typed` is what somebody wrote, and is empty if that equals `plain`. Both borrow from the given texts
+ * or from `room`. */
 struct semver_texts {
     qvt_slice plain;
     qvt_slice typed;

@@ -9,8 +9,7 @@ typedef Quark__Version__V1__GetProxiesResponse proxies_answer;
 /* Asks what the proxies of one actor type report of the build's active silos. NULL: the session has the error. */
 const proxies_answer *checks_ask_proxies(struct release *release, const struct build_state *build, char *actor_type);
 
-/* Sets release->checks for the silos of the last poll. A build without a proxy passes, and so does any build at a
- * tracker that knows no proxies. The session has the error. */
+/* Sets release->checks for the silos of the last poll. A build without a proxy passes. The session has the error. */
 QVT_MUST_CHECK qvt_status checks_read(struct release *release, const struct build_state *build);
 
 /* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the

@@ -50,7 +50,7 @@ bool finding_asks_operator(const Quark__Version__V1__Rollout *rollout);
 bool rollout_cuts_off_callers(const Quark__Version__V1__Rollout *rollout);
 
 /* Whether the votes are the finding, and do not only explain the sums of calls. Such a comparison repeats its votes as
- * calls, for programs that know no votes. The comparison may be NULL. */
+ * calls, for programs that read only the calls. The comparison may be NULL. */
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);
 
 /* The nouns that texts use for the actors and the calls of a rollout. Behind a proxy, they are "user", "users" and

@@ -507,7 +507,7 @@ static void collect_steps(struct drains *drains, bool knows_all_callers, int64_t
             drains->is_waiting = drains->is_waiting || open->drain.phase == DRAIN_PHASE_ANNOUNCED;
             drains->next_us = earlier_of(drains->next_us, judge_running_drain(drains, open, now_us, steps));
         } else if (open->drain.awaited_until_us == 0 && !drain_has_silo(&open->drain, silo_of(drains, open))) {
-            add_step(steps, open, DRAIN_PHASE_LOST); /* a tracker that knows no drains has ended the silo */
+            add_step(steps, open, DRAIN_PHASE_LOST); /* the silo's end was stored by early 0.1.0 */
         }
     }
 

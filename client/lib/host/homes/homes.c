@@ -5,8 +5,8 @@
  * registration a new watch brings the records of slots and of other silos. A timer runs host_advance, and sends the
  * ends of moves to the tracker.
  *
- * The start fails if the options are wrong or the silo cannot listen. A registration fails if the tracker does not know
- * homes. If EndMoves fails, that is only logged, because the host repeats it. */
+ * The start fails if the options are wrong or the silo cannot listen. If EndMoves fails, that is only logged, because
+ * the host repeats it. */
 #include "client/lib/host/homes/homes.h"
 
 #include <stdlib.h>
