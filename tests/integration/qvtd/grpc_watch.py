@@ -18,10 +18,6 @@ class Watch:
         """Skips messages without this event."""
         return next(message for message in self.call if message.WhichOneof("event") == event)
 
-    def count(self, actor_type):
-        counts = [self.messages.DemandCount(actor_type=actor_type, version="1.0.0", finds=1)]
-        self.requests.put(self.messages.WatchRequest(counts=counts))
-
     def close(self):
         self.requests.put(None)
         self.call.cancel()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What keeps and protects the standing of builds: credentials, snapshots, SQLite, watches of old callers, and metrics."""
+"""What keeps and protects the standing of builds: credentials, snapshots, watches, and metrics."""
 
 import re
 import subprocess
@@ -7,13 +7,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import grpc
-
 from imports import harness
 from credentials import new_token
 from grpc_watch import Watch
-
-OLD_KINDS = ["RECORD_KIND_ACTOR_TYPE", "RECORD_KIND_HOMES"]
 
 
 class Case(harness.TestCase):
@@ -107,37 +103,15 @@ class Teams(Case):
         self.assertEqual("ACTOR_TYPE_NOT_ALLOWED", self.control("ROLL_BACK", "Cart", "by-name").reason)
 
 
-class OldCallers(Case):
-    def watch(self, kinds=OLD_KINDS, types=("Order",), caller="shop"):
-        """caller None: it reports no finds, as a watch for homes."""
-        watch = Watch(self.server, kinds, types)
+class Watches(Case):
+    def test_a_watch_of_one_type_gets_all_services(self):
+        self.begin()
+        watch = Watch(self.server, ["RECORD_KIND_SERVICE"], ["Cart"])
         self.addCleanup(watch.close)
         watch.next("walk_end")
-        if caller is not None:
-            count = watch.messages.DemandCount(actor_type=(*types, "Order")[0], finds=1, caller=caller)
-            watch.requests.put(watch.messages.WatchRequest(counts=[count]))
-        return watch
 
-    def expect_end(self, watch):
-        with self.assertRaises(grpc.RpcError) as raised:
-            watch.next("nothing")
-        self.assertEqual(grpc.StatusCode.INVALID_ARGUMENT, raised.exception.code())
-
-    def test_only_a_cache_that_would_misread_a_service_loses_its_watch(self):
-        self.begin("--watch-progress=100ms")
-        cache, other_type = self.watch(), self.watch(types=["Cart"])
-        knows = self.watch([*OLD_KINDS, "RECORD_KIND_SERVICE"], ["Cart"])
-        staying = [self.watch(caller=None), self.watch(types=[]), self.watch(caller="haproxy")]
         self.register("a-1")
-        self.expect_end(cache)
-        self.expect_end(self.watch())
-        self.assertEqual(["orders"], [put.service.name for put in knows.next("change").change.puts])
-        other_type.next("progress")
-        self.register("b-1", types=["Order", "Cart"])
-        self.expect_end(other_type)
-        revision = int(self.ok("GET", "/v1/status")["position"]["revision"])
-        for watch in (knows, *staying):
-            harness.until(lambda: watch.next("progress").position.revision >= revision)
+        self.assertEqual(["orders"], [put.service.name for put in watch.next("change").change.puts])
 
 
 class Snapshots(Case):

@@ -39,7 +39,7 @@ class TypedInput(harness.TestCase):
         answer = self.stub.FindCompatibleSilos(self.messages.FindCompatibleSilosRequest(actor_type="Order", **fields))
         return {silo.typed_version or silo.version for silo in answer.silos}
 
-    def test_a_version_is_shown_as_typed_and_sent_as_older_programs_read_it(self):
+    def test_a_version_is_shown_as_typed_and_sent_in_its_plain_form(self):
         for i, version in enumerate([*TYPED, *PLAIN]):
             plain, typed = TYPED.get(version, version), version if version in TYPED else ""
             with self.subTest(version):
