@@ -30,6 +30,7 @@ static void end_run_and_schedule_next(struct teardown *teardown)
     call_cancel(teardown->poll);
     teardown->poll = NULL;
     teardown->next_poll_us = now(teardown) + dice_between(dice, 1000000, 15000000);
+    teardown->is_script = teardown->team->deployment.keeps_other_images && dice_per_mille(dice, 400);
 }
 
 /* ---- drains ---- */
@@ -87,7 +88,7 @@ static bool drain_build(struct teardown *teardown, unsigned build)
 static bool leave_if_needed(struct teardown *teardown, const service_listing *seen, const build_message *build,
                             bool *goes_on)
 {
-    for (size_t i = 0; i < seen->n_needs; i++) {
+    for (size_t i = 0; !teardown->is_script && i < seen->n_needs; i++) {
         if (seen->needs[i]->key == build->key) {
             world_trace(world_of(teardown), "release leaves build %c of %s, because %s",
                         'a' + build_number_of(build->build_id), teardown->team->service, seen->needs[i]->why);
@@ -126,7 +127,9 @@ static bool stop_obsolete_builds(struct teardown *teardown, const service_listin
         }
 
         world_trace(team->world, "release stops build %c of %s", 'a' + build, team->service);
-        need_judge_check_build_removal(&team->world->needs, team, build, polled_us);
+        if (!teardown->is_script) {
+            need_judge_check_build_removal(&team->world->needs, team, build, polled_us);
+        }
         deployment_stop_image(&team->deployment, build);
     }
     return goes_on;

@@ -8,6 +8,7 @@
 
 struct teardown {
     struct team *team;
+    bool is_script;       /* This run is a user's script, which reads no needs and relies on the tracker's refusal. */
     struct call *poll;    /* The ListServices call in flight, or NULL. */
     int64_t next_poll_us; /* When the next ListServices call is due. */
 
