@@ -14,7 +14,7 @@ internal sealed class SiloRecord(
 {
     private const string AddressLabel = "orleans.silo";
 
-    // Without this label, a tracker of 0.9.0 may give a new service no effect.
+    // Without this label, a tracker of 0.9.0 may ignore a new service.
     private const string ServicesLabel = "orleans.services";
 
     // Without this label, silos of 0.9.0 do not time first answers apart.
