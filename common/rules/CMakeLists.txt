@@ -31,6 +31,7 @@ qvt_library(qvt_rules
         homes/home_plan.c
         homes/home_share.c
         rollouts/build_key.c
+        rollouts/build_name.c
         rollouts/rollout.c
     LINK qvt_base)
 

@@ -12,11 +12,11 @@
 #include "base/trim.h"
 #include "base/utf8.h"
 #include "rules/address.h"
+#include "rules/rollouts/build_name.h"
 #include "rules/semver.h"
 
 #define ACTOR_TYPE_MAX 65536u /* --max-actor-type-bytes allows no more */
 #define ADDRESS_MAX 256u
-#define BUILD_ID_MAX 256u
 
 static bool is_dots(qvt_slice text)
 {
@@ -69,11 +69,16 @@ qvt_status validate_service(qvt_slice service, const char *field, qvt_error *err
     return validate_name(service, "the name of a service", field, error);
 }
 
+qvt_status validate_build_name(qvt_slice name, const char *field, qvt_error *error)
+{
+    return validate_build_id(build_name_without_key(name), field, error);
+}
+
 qvt_status validate_build_id(qvt_slice build_id, const char *field, qvt_error *error)
 {
     if (build_id.len > BUILD_ID_MAX || !utf8_is_printable(build_id)) {
         return qvt_error_field(error, field,
-                               "%s: \"%s\": the build id of a service is at most %u bytes of printable UTF-8", field,
+                               "%s: \"%s\": the build id of a service is at most %d bytes of printable UTF-8", field,
                                UTF8_SHORT(build_id), BUILD_ID_MAX);
     }
     return QVT_OK;

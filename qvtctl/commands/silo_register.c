@@ -13,7 +13,7 @@
 #include "qvtctl/commands/all.h"
 #include "qvtctl/commands/silo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
-#include "rules/rollouts/build_key.h"
+#include "rules/rollouts/build_name.h"
 
 enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
 {

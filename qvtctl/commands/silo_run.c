@@ -16,7 +16,7 @@
 #include "qvtctl/wrapper/silo_drain.h"
 #include "qvtctl/wrapper/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
-#include "rules/rollouts/build_key.h"
+#include "rules/rollouts/build_name.h"
 #include "rules/validate.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;

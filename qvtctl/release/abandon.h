@@ -9,7 +9,7 @@
 enum outcome abandon_build(struct release *release);
 
 /* If the release has failed before its build had a silo, this adds to the failure that there is nothing to roll back.
- * `qvtctl rollout rollback` would reject the build of the release before. It may take a new poll. */
+ * `qvtctl rollout rollback` would mean the build of the release before. It may take a new poll. */
 void abandon_explain_rollback(struct release *release, enum outcome outcome);
 
 #endif

@@ -20,6 +20,7 @@
 #include "qvtctl/release/success.h"
 #include "qvtctl/release/teardown.h"
 #include "qvtctl/release/trial/trial.h"
+#include "rules/rollouts/build_name.h"
 #include "rules/validate.h"
 
 /* ---- the phases ---- */
@@ -32,7 +33,7 @@ static enum outcome prepare_release(struct release *release)
 
     qvt_error error;
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
-        validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
+        validate_build_name(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
         return failure_add(release->failure, OUTCOME_BAD_USAGE, "%s (field %s)", error.message, error.field);
     }
 
@@ -85,10 +86,35 @@ static enum outcome prepare_polls(struct release *release)
     return OUTCOME_OK;
 }
 
+/* BUILD may have the digits of a key, as `qvtctl services` shows them. But a platform knows a build only by its id. So
+ * the release can follow such a build, and cannot deploy it in the place of another build with that id. */
+static enum outcome take_id_of_build(struct release *release)
+{
+    const qvt_slice name = qvt_slice_text(release->build);
+    const struct build_state own = release_find_build(release, release->build);
+    if (own.record == NULL ||
+        build_has_plain_name(qvt_slice_text(own.record->build_id), qvt_slice_text(own.record->version), name)) {
+        return OUTCOME_OK;
+    }
+
+    if (own.record->name[0] != '\0' && !own.is_current && !own.is_target) {
+        failure_advise(release->failure, "deploy the build yourself, and run %s",
+                       OWN_ADVICE("rollout start", .arguments = {qvt_slice_text(release->service), name}));
+        return failure_add(release->failure, OUTCOME_FAILED,
+                           "a release starts and stops builds by their ids, and another build has the id of %s",
+                           release->build);
+    }
+
+    release->build = request_copy_text(release->memory, release->build);
+    release->build[build_name_without_key(name).len] = '\0';
+    return OUTCOME_OK;
+}
+
 /* Learns what runs, and refuses a trial that could not run. */
 static enum outcome inspect_service(struct release *release)
 {
     OUTCOME_TRY(release_poll(release));
+    OUTCOME_TRY(take_id_of_build(release));
     if (release->platform->settle != NULL) {
         OUTCOME_TRY(release->platform->settle(release));
     }
@@ -208,7 +234,7 @@ static enum outcome explain_freeze(struct release *release)
 {
     if (release_cuts_off_callers(release)) {
         failure_advise(release->failure, "remove that cause and run `%s` again, or run %s", release->command,
-                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)));
+                       release_advise_rollback(release, release_own_name(release)));
     } else {
         release->platform->show_log(release);
     }
@@ -259,8 +285,7 @@ static void advise_by_outcome(struct release *release, enum outcome outcome)
     } else if (outcome == OUTCOME_FROZEN) {
         failure_advise(release->failure, "accept the finding with %s, or run %s; then run `%s` again",
                        OWN_ADVICE("rollout resume", ADVICE_ROLLOUT(release->service, release->build)),
-                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)),
-                       release->command);
+                       release_advise_rollback(release, release_own_name(release)), release->command);
     }
 }
 

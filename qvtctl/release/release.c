@@ -21,7 +21,6 @@
 #include "quark/version/v1/upgrade.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
-#include "rules/rollouts/build_key.h"
 
 enum { START_TIMEOUT_MS = 5 * 60000 };
 
@@ -227,7 +226,7 @@ struct build_state release_find_build(const struct release *release, const char 
 
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const build_message *build = service->builds[i];
-        if (build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), qvt_slice_text(name))) {
+        if (build_has_name(build, name)) {
             if (state.record == NULL) {
                 state.record = build;
             }
@@ -242,6 +241,36 @@ struct build_state release_find_build(const struct release *release, const char 
         }
     }
     return state;
+}
+
+/* NULL: no open rollout has a target that the name fits. */
+static const build_message *find_target(const struct release *release, const char *name)
+{
+    const service_message *service = release->observed.service;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        if (service_has_target(service, service->builds[i]) && build_has_name(service->builds[i], name)) {
+            return service->builds[i];
+        }
+    }
+    return NULL;
+}
+
+const char *release_own_name(const struct release *release)
+{
+    const build_message *target = find_target(release, release->build);
+    return target != NULL && target->name[0] != '\0' ? target->name : release->build;
+}
+
+const char *release_advise_rollback(const struct release *release, const char *name)
+{
+    const build_message *target = find_target(release, name);
+    const bool is_proven = target != NULL && (int)target->standing == STANDING_PROVEN;
+
+    char *text = command_alloc(release->memory, FAILURE_TEXT_MAX);
+    (void)utf8_format(text, FAILURE_TEXT_MAX, "%s%s",
+                      OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, name)),
+                      is_proven ? " (a rollback rejects this proven build)" : "");
+    return text;
 }
 
 struct build_state release_find_silos(const struct release *release, const build_message *build)
@@ -321,9 +350,8 @@ enum outcome release_fail_by_later_rollout(const struct release *release)
     const service_message *service = release->observed.service;
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         if (service->builds[i]->key == service->target) {
-            failure_advise(
-                release->failure, "to go back to build %s, run %s first", release->build,
-                OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, build_name(service->builds[i]))));
+            failure_advise(release->failure, "to go back to build %s, run %s first", release->build,
+                           release_advise_rollback(release, build_name(service->builds[i])));
         }
     }
 

@@ -175,6 +175,12 @@ struct build_state {
 
 struct build_state release_find_build(const struct release *release, const char *name);
 
+/* The name by which a command means the release's build, even if other builds have its id. */
+const char *release_own_name(const struct release *release);
+
+/* The command that rolls back the rollout of the build with this name. The text says if that rejects a proven build. */
+const char *release_advise_rollback(const struct release *release, const char *name);
+
 /* Returns a state that has only this record and its silos. */
 struct build_state release_find_silos(const struct release *release, const build_message *build);
 

@@ -23,6 +23,7 @@ qvt_library(qvt_propose
         recovery/put_back.c
         rollouts/caller_check.c
         rollouts/lineup_edit.c
+        rollouts/naming.c
         rollouts/owner.c
         rollouts/preview.c
         rollouts/ready.c

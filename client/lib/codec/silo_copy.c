@@ -8,7 +8,7 @@
 #include "qvt/record.h"
 #include "base/check.h"
 #include "base/environment.h"
-#include "rules/rollouts/build_key.h"
+#include "rules/rollouts/build_name.h"
 
 qvt_status copy_texts(struct arena *arena, const char **const texts[], size_t count)
 {

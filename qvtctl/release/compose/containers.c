@@ -5,7 +5,7 @@
 
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/release/compose/compose.h"
-#include "rules/rollouts/build_key.h"
+#include "rules/rollouts/build_name.h"
 
 enum { SAMPLE_TIMEOUT_MS = 60000 }; /* Ctrl-C waits for the sample, so a hanging Docker must not hold it for long */
 
@@ -87,7 +87,7 @@ bool container_is(const struct container *container, const char *status)
 
 bool container_has_build(const struct container *container, const char *build)
 {
-    return build_is_called(qvt_slice_text(build), qvt_slice_text(""), qvt_slice_text(container->build));
+    return build_has_plain_name(qvt_slice_text(build), qvt_slice_text(""), qvt_slice_text(container->build));
 }
 
 bool containers_have_id(const struct containers *all, const char *id)

@@ -159,7 +159,7 @@ static enum outcome check_steps(struct release *release, Quark__Version__V1__Rol
     if (has_begun(release)) {
         failure_advise(release->failure,
                        "stop it with %s, or follow it without --try and --test; for later releases, run %s",
-                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)), update);
+                       release_advise_rollback(release, release_own_name(release)), update);
     } else {
         failure_advise(release->failure, "run %s, and then `%s` again", update, release->command);
     }
@@ -389,8 +389,8 @@ static enum outcome leave_to_operator(struct release *release, const char *why)
     rollout_waiter_show_rollout(&release->waiter, &release->observed);
 
     failure_advise(release->failure, "fix the cause, or decide with %s or %s; then run `%s` again",
-                   OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release->build)),
-                   OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)), release->command);
+                   OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release_own_name(release))),
+                   release_advise_rollback(release, release_own_name(release)), release->command);
     return failure_add(release->failure, OUTCOME_FROZEN,
                        "the trial cannot tell whether build %s works, so it stays at 0 %%: %s", release->build, why);
 }
@@ -504,7 +504,7 @@ void trial_hint_at_flags(struct release *release)
 
     release_print(release, "%sthe build stays at 0 %% until somebody runs %s",
                   checks_is_web_service(release) ? "without --try or --test, " : "",
-                  OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release->build)));
+                  OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release_own_name(release))));
     release->has_hinted_at_trial = true;
 }
 

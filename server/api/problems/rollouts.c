@@ -34,6 +34,11 @@ static struct advice advise_control(const struct examined_rollout *examined_roll
     return (struct advice){words, ADVICE_ROLLOUT(examined_rollout->words.owner, examined_rollout->words.target)};
 }
 
+static const char *describe_proven_target(const struct examined_rollout *examined_rollout)
+{
+    return mirror_describe_proven_target(examined_rollout->problems->mirror, examined_rollout->rollout);
+}
+
 /* ---- findings ---- */
 
 static double percent_of(const Quark__Version__V1__ComparedCalls *calls, const struct finding_kind *kind)
@@ -170,10 +175,10 @@ static void add_frozen(const struct examined_rollout *examined_rollout)
         add_question(examined_rollout, &problem, describe_decision(why, examined_rollout->rollout), effect);
         return;
     }
-    problems_add(examined_rollout->problems, &problem, "%s is frozen%s; %s. %s, unless the %s is not the cause",
+    problems_add(examined_rollout->problems, &problem, "%s is frozen%s; %s. %s, unless the %s is not the cause%s",
                  examined_rollout->title, describe_decision(why, examined_rollout->rollout), effect,
                  is_one_way ? "It is one-way, so a rollback may strand actors: release a fix" : "Roll it back",
-                 examined_rollout->words.noun);
+                 examined_rollout->words.noun, describe_proven_target(examined_rollout));
 }
 
 static void find_suspicion(const struct examined_rollout *examined_rollout)
@@ -241,9 +246,9 @@ static void report_wait(const struct examined_rollout *examined_rollout, const s
         const uint32_t share = rollout_basis_points(examined_rollout->rollout);
         problem.command = advise_control(examined_rollout, "rollout approve");
         problems_add(examined_rollout->problems, &problem,
-                     "%s waits for approval in the step of %g%%: %s %s%s, and then approve it or roll it back",
+                     "%s waits for approval in the step of %g%%: %s %s%s, and then approve it or roll it back%s",
                      examined_rollout->title, share / 100.0, share == 0 ? "test the" : "compare the",
-                     examined_rollout->words.noun, share == 0 ? "" : "s");
+                     examined_rollout->words.noun, share == 0 ? "" : "s", describe_proven_target(examined_rollout));
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS) {
         const struct problem problem =
             begin_problem(examined_rollout, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_WARNING);
@@ -259,7 +264,7 @@ static void add_wait(const struct examined_rollout *examined_rollout, const stru
 {
     struct buf text = {0};
     struct encoder wait = {.out = &text};
-    rollout_wait_append(&wait, examined_rollout->problems->cluster->name, examined_rollout->rollout, &status->view);
+    rollout_wait_append(&wait, examined_rollout->problems->mirror, examined_rollout->rollout, &status->view);
     encode_raw(&wait, qvt_slice_make("", 1));
 
     if (wait.status == QVT_OK) {

@@ -140,7 +140,7 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     const struct rollout_view *view = &status->view;
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
-    rollout_wait_encode(encoder, read->cluster_name, rollout, view);
+    rollout_wait_encode(encoder, read->mirror, rollout, view);
     encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, longer_of(view->input.left_us, 0));
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);

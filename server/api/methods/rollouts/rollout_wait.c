@@ -15,6 +15,7 @@
 #include "rules/guard/start.h"
 #include "rules/guard/tally.h"
 #include "server/mirror/mirror.h"
+#include "server/mirror/rollouts/lineup.h"
 
 enum { ROLLOUT_WAIT_TEXT_MAX = 1024 }; /* without the commands */
 
@@ -344,9 +345,10 @@ static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message
 
 /* `rollout resume` is refused while a rollback would strand actors, and it loses calls while callers would be cut
  * off. */
-static void append_ways_out_of_freeze(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
-                                      const struct rollout_view *view)
+static void append_ways_out_of_freeze(struct encoder *encoder, const struct mirror *mirror,
+                                      const rollout_message *rollout, const struct rollout_view *view)
 {
+    const char *cluster = mirror_cluster(mirror);
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
     const struct advice rollback = {"rollout rollback", ADVICE_ROLLOUT(words.owner, words.target)};
@@ -357,6 +359,8 @@ static void append_ways_out_of_freeze(struct encoder *encoder, const char *clust
 
     advice_append_within(encoder, "; run ", &rollback, cluster,
                          rollout->one_way ? " to undo it, which may strand actors" : " to undo it");
+    encode_raw(encoder, qvt_slice_text(mirror_describe_proven_target(mirror, rollout)));
+
     if (rollout_cuts_off_callers(rollout)) {
         advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
     } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
@@ -369,9 +373,10 @@ static void append_ways_out_of_freeze(struct encoder *encoder, const char *clust
 }
 
 /* Appends the commands that end the wait. The other waits end by themselves, or their text says what to do. */
-static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+static void append_commands(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
                             const struct rollout_view *view)
 {
+    const char *cluster = mirror_cluster(mirror);
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
     const struct advice advance = {"rollout advance", ADVICE_ROLLOUT(words.owner, words.target)};
@@ -393,6 +398,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
         if (view->evidence->complaints.are_recent) {
             advice_append_within(encoder, "; if the build is at fault, run ", &rollback, cluster,
                                  rollout->one_way ? ", which may strand actors" : "");
+            encode_raw(encoder, qvt_slice_text(mirror_describe_proven_target(mirror, rollout)));
         }
         advice_append_within(encoder, "; ", &advance, cluster,
                              " ends the step without these answers, so a bad build may pass");
@@ -413,20 +419,20 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
         break;
     case ROLLOUT_WAITS_FOR_OPERATOR:
         if (view->plan.next == ROLLOUT_STAYS) {
-            append_ways_out_of_freeze(encoder, cluster, rollout, view);
+            append_ways_out_of_freeze(encoder, mirror, rollout, view);
         }
         break;
     default: break;
     }
 }
 
-void rollout_wait_append(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+void rollout_wait_append(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
                          const struct rollout_view *view)
 {
     char text[ROLLOUT_WAIT_TEXT_MAX];
     describe_wait(text, rollout, view);
     encode_record_status(encoder, buf_append_text(encoder->out, text));
-    append_commands(encoder, cluster, rollout, view);
+    append_commands(encoder, mirror, rollout, view);
 }
 
 /* A switch without a default lets the compiler find a wait that the contract lacks. */
@@ -457,11 +463,11 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     return ROLLOUT_WAIT_UNSPECIFIED;
 }
 
-void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+void rollout_wait_encode(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
                          const struct rollout_view *view)
 {
     size_t offset = encode_begin(encoder);
-    rollout_wait_append(encoder, cluster, rollout, view);
+    rollout_wait_append(encoder, mirror, rollout, view);
     encode_end(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, offset);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_WAIT, find_kind(view->plan.waits_for));
 }

@@ -6,11 +6,11 @@
 #include "server/api/encode.h"
 
 /* Appends plain text that may follow "it waits for": the cause, and the commands that end the wait. */
-void rollout_wait_append(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+void rollout_wait_append(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
                          const struct rollout_view *view);
 
 /* Appends the fields `waits_for` and `wait` of RolloutProgress. */
-void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+void rollout_wait_encode(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
                          const struct rollout_view *view);
 
 #endif

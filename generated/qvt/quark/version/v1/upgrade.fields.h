@@ -111,6 +111,7 @@ enum {
     BUILD_FIELD_STANDBY_SILOS = 13,
     BUILD_FIELD_LACKS_STATES = 14,
     BUILD_FIELD_REVERTED = 15,
+    BUILD_FIELD_NAME = 16,
 };
 
 /* quark.version.v1.Skip */

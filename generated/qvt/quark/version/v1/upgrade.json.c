@@ -19,6 +19,7 @@ static const struct json_field quark_version_v1_build_fields[] = {
     {"standbySilos", ",\"standbySilos\":", NULL, NULL},
     {"lacksStates", ",\"lacksStates\":", NULL, NULL},
     {"reverted", ",\"reverted\":", NULL, NULL},
+    {"name", ",\"name\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_json_type = {
     &quark__version__v1__build__descriptor, quark_version_v1_build_fields, false, NULL, NULL};

@@ -1,0 +1,224 @@
+#include "server/propose/rollouts/naming.h"
+
+#include <inttypes.h>
+
+#include "base/shell_word.h"
+#include "base/utf8.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/rollouts/rollout_action.h"
+
+typedef Quark__Version__V1__ControlRolloutRequest control_request;
+
+/* So many builds fit into a message beside its command. */
+enum { LISTED_BUILDS_MAX = 4 };
+
+/* ---- the command that would work ---- */
+
+/* The parts of a request that the advised command repeats. */
+struct repeated_flags {
+    bool is_gradual;
+    bool is_preview;
+    const char *why;
+};
+
+/* Returns the command in backticks. It lives as long as `room`. */
+static const char *format_command(struct advice_text *room, const struct draft *draft, struct advice advice,
+                                  struct repeated_flags repeated)
+{
+    struct buf flags = BUF_INIT;
+    struct encoder encoder = {.out = &flags};
+    encode_raw(&encoder, qvt_slice_text(repeated.is_gradual ? " --gradually" : ""));
+    encode_raw(&encoder, qvt_slice_text(repeated.is_preview ? " --dry-run" : ""));
+    if (repeated.why[0] != '\0') {
+        encode_raw(&encoder, qvt_slice_text(" --why"));
+        encode_record_status(&encoder, shell_word_append(&flags, qvt_slice_text(UTF8_SHORT_TEXT(repeated.why))));
+    }
+    encode_raw(&encoder, qvt_slice_make("", 1));
+
+    advice.more_flags = encoder.status == QVT_OK ? (const char *)flags.data : NULL;
+    (void)advice_format(&advice, mirror_cluster(draft->batch->mirror), room);
+    buf_deinit(&flags);
+    return room->text;
+}
+
+static const char *format_control(struct advice_text *room, const struct draft *draft, const control_request *request,
+                                  qvt_slice target)
+{
+    const int action = rollout_real_action((int)request->action);
+    struct advice advice = {"rollout rollback", .arguments = {qvt_slice_text(request->actor_type)}, .flag = "--version",
+                            .value = target};
+    if (action == ROLLOUT_ACTION_APPROVE) {
+        advice.words = "rollout approve";
+    } else if (action == ROLLOUT_ACTION_ADVANCE) {
+        advice.words = "rollout advance";
+    }
+
+    const struct repeated_flags repeated = {.is_gradual = action == ROLLOUT_ACTION_ROLL_BACK && request->gradually,
+                                            .is_preview = action != (int)request->action,
+                                            .why = request->why};
+    return format_command(room, draft, advice, repeated);
+}
+
+/* ---- a name that fits several builds ---- */
+
+/* The record may lack the name yet, if the tracker has not written it since the other build came. */
+static qvt_slice find_own_name(char room[BUILD_NAME_SIZE], const struct lineup *lineup, const struct build *build)
+{
+    return service_make_unique_name(room, lineup, build) ? qvt_slice_text(room) : service_build_plain_name(build);
+}
+
+static const char *describe_standing(const struct lineup *lineup, const struct build *build)
+{
+    if (lineup_is_current(lineup, build)) {
+        return "current";
+    }
+    if (lineup_is_target(lineup, build)) {
+        return "target";
+    }
+    if (build->standing == STANDING_PROVEN) {
+        return "proven";
+    }
+    return build->standing == STANDING_REJECTED ? "rejected" : "untried";
+}
+
+static void list_builds_called(char out[QVT_ERROR_MESSAGE_MAX], const struct lineup *lineup, qvt_slice name)
+{
+    uint32_t count = 0;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (service_build_is_called(build, name) && count++ < LISTED_BUILDS_MAX) {
+            char room[BUILD_NAME_SIZE];
+            const qvt_slice own = find_own_name(room, lineup, build);
+            (void)utf8_append(out, QVT_ERROR_MESSAGE_MAX, "%s%.*s (%s)", count == 1 ? "" : ", ", (int)own.len,
+                              (const char *)own.data, describe_standing(lineup, build));
+        }
+    }
+
+    if (count > LISTED_BUILDS_MAX) {
+        (void)utf8_append(out, QVT_ERROR_MESSAGE_MAX, ", and %" PRIu32 " more", count - LISTED_BUILDS_MAX);
+    }
+}
+
+/* The command stands before the list, because the end of a long message is cut off. */
+static qvt_status refuse_ambiguous(const struct lineup_edit *service, qvt_slice name, const char *command)
+{
+    char builds[QVT_ERROR_MESSAGE_MAX] = "";
+    list_builds_called(builds, &service->lineup, name);
+    return qvt_error_set(service->draft->error, QVT_FAILED_PRECONDITION, "AMBIGUOUS_BUILD",
+                         "several builds of service \"%s\" have this name. Name the one that you mean, as in %s. They "
+                         "are %s",
+                         UTF8_SHORT(service->owner.name), command, builds);
+}
+
+/* The example for a rejection is the least trusted build that is not rejected yet. The current build serves the
+ * actors, so it is never the example. */
+static const struct build *find_example(const struct lineup *lineup, qvt_slice name)
+{
+    const struct build *example = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (service_build_is_called(build, name) && !lineup_is_current(lineup, build) &&
+            (example == NULL || build->standing != STANDING_REJECTED)) {
+            example = build;
+        }
+    }
+    return example;
+}
+
+qvt_status naming_check_rejection(const struct lineup_edit *service,
+                                  const Quark__Version__V1__ControlBuildRequest *request)
+{
+    const struct lineup *lineup = &service->lineup;
+    const qvt_slice name = qvt_slice_text(request->build);
+    if (service_count_called(lineup, name) < 2) {
+        return QVT_OK;
+    }
+
+    char example[BUILD_NAME_SIZE];
+    const struct advice advice = {
+        "rollout reject",
+        .arguments = {service->owner.name, find_own_name(example, lineup, find_example(lineup, name))}};
+    const struct repeated_flags repeated = {.is_gradual = request->gradually, .why = request->why};
+
+    struct advice_text command;
+    return refuse_ambiguous(service, name, format_command(&command, service->draft, advice, repeated));
+}
+
+/* An etag names the rollout, so the name beside it cannot mean another build. */
+static qvt_status check_name_is_own(const struct rollout_draft *edit, const control_request *request)
+{
+    const service_message *record = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
+    if (record == NULL || request->if_match[0] != '\0') {
+        return QVT_OK;
+    }
+
+    struct lineup_edit service;
+    lineup_edit_service(&service, edit->draft, record);
+    const qvt_slice name = qvt_slice_text(request->version);
+    const struct build *target = lineup_find(&service.lineup, edit->rollout->target_build->key);
+    if (target == NULL || service_count_called(&service.lineup, name) < 2) {
+        return QVT_OK;
+    }
+
+    char own[BUILD_NAME_SIZE];
+    struct advice_text command;
+    return refuse_ambiguous(
+        &service, name, format_control(&command, edit->draft, request, find_own_name(own, &service.lineup, target)));
+}
+
+/* ---- a command without a name ---- */
+
+/* The operator may have tested the target of the replaced rollout. */
+static qvt_status check_step(const struct rollout_draft *edit, const control_request *request,
+                             struct rollout_words words)
+{
+    const rollout_message *replaced = mirror_next_replaced(edit->draft->batch->mirror, edit->rollout->number, NULL);
+    if (replaced == NULL || request->if_match[0] != '\0') {
+        return QVT_OK;
+    }
+    if (request->version[0] != '\0') {
+        return check_name_is_own(edit, request);
+    }
+
+    struct advice_text command;
+    return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "BUILD_NOT_NAMED",
+                         "the rollout of %s %s has replaced that of %s, so name the %s that you mean. If that is the "
+                         "new one, run %s",
+                         words.noun, UTF8_SHORT_TEXT(words.target),
+                         UTF8_SHORT_TEXT(rollout_words(replaced, NULL).target), words.noun,
+                         format_control(&command, edit->draft, request, qvt_slice_text(words.target)));
+}
+
+/* The failure step of a job may mean a later release that has begun no rollout. But if proven silos could take the
+ * actors, the rollback may be an emergency, and must not wait for a name. */
+static qvt_status check_rollback_of_completed(const struct rollout_draft *edit, const control_request *request,
+                                              struct rollout_words words)
+{
+    if (request->version[0] != '\0') {
+        return check_name_is_own(edit, request);
+    }
+    if (mirror_rollback_outlook(edit->draft->batch->mirror, edit->rollout).has_proven_silos) {
+        return QVT_OK;
+    }
+
+    struct advice_text command;
+    return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "BUILD_NOT_NAMED",
+                         "the last rollout is complete, and no other proven %s has a silo, so a rollback would move "
+                         "nobody. It would reject the proven %s %s. If you mean that, run %s",
+                         words.noun, words.noun, UTF8_SHORT_TEXT(words.target),
+                         format_control(&command, edit->draft, request, qvt_slice_text(words.target)));
+}
+
+qvt_status naming_check_control(const struct rollout_draft *edit, const control_request *request,
+                                const rollout_type_message *type)
+{
+    const int action = rollout_real_action((int)request->action);
+    const enum proto_rollout_state state = (enum proto_rollout_state)edit->rollout->state;
+    const struct rollout_words words = rollout_words(edit->rollout, type);
+
+    if (rollout_is_open(state) && (action == ROLLOUT_ACTION_APPROVE || action == ROLLOUT_ACTION_ADVANCE)) {
+        return check_step(edit, request, words);
+    }
+    if (state == ROLLOUT_STATE_COMPLETED && action == ROLLOUT_ACTION_ROLL_BACK) {
+        return check_rollback_of_completed(edit, request, words);
+    }
+    return QVT_OK;
+}

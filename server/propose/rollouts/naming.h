@@ -1,0 +1,20 @@
+/* Refuses a command that could hit another build than the operator means. Private to this folder.
+ *
+ * Each function fails with FAILED_PRECONDITION, and its message has the command that would work. The reason is
+ * BUILD_NOT_NAMED if the request lacks the name, and AMBIGUOUS_BUILD if its name fits several builds. */
+#ifndef QVT_SERVER_PROPOSE_ROLLOUTS_NAMING_H
+#define QVT_SERVER_PROPOSE_ROLLOUTS_NAMING_H
+
+#include "server/propose/rollouts/rollout_draft.h"
+
+/* A rejection needs a name that fits only one build. */
+QVT_MUST_CHECK qvt_status naming_check_rejection(const struct lineup_edit *service,
+                                                 const Quark__Version__V1__ControlBuildRequest *request);
+
+/* For an approval, an advance, a rollback, and their previews. Other actions pass. If the request has a name, that name
+ * must fit the rollout's target already. `type` is the type of the rollout that the request is about. */
+QVT_MUST_CHECK qvt_status naming_check_control(const struct rollout_draft *edit,
+                                               const Quark__Version__V1__ControlRolloutRequest *request,
+                                               const rollout_type_message *type);
+
+#endif
