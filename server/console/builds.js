@@ -132,6 +132,14 @@ const versionStates = derived(() => versions().value?.map(one => one.state).join
 
 export const services = derived(findServices, () => `${edition} ${versionStates()}`);
 
+const servicesByType = derived(() => groupBy(services().flatMap(service => service.types.map(type => ({ type, service }))), one => one.type), services);
+
+/** @param {string} type */
+export const servicesWith = type => (servicesByType().get(type) ?? []).map(one => one.service);
+
+/** A guessed service may be called after one of its types. A search for that name means only the type. @param {Service} service */
+export const searchNames = ({ name, record, types }) => !record && types.includes(name) ? [] : [name];
+
 /** The build of each living silo. */
 export const buildsBySilo = derived(
   () => new Map(services().flatMap(service => service.builds).flatMap(build => build.silos.map(silo => [silo, build]))), services);

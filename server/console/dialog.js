@@ -3,7 +3,7 @@ import { renewAnswers } from './answers.js';
 import { inCluster, Refusal, send } from './api.js';
 import { identity } from './cluster.js';
 import { h, redraw } from './dom.js';
-import { sentence } from './format.js';
+import { patternOf, sentence } from './format.js';
 import { askHarms, harmsNotice, hasNewHarm } from './harms.js';
 import { command, failure, field, note } from './parts.js';
 
@@ -64,8 +64,7 @@ export function settleDialog() {
 }
 
 /** @param {string} patterns with commas between them; `*` stands for any characters @param {string} name */
-const fits = (patterns, name) => patterns.split(',').some(pattern => new RegExp(
-  `^${pattern.split('*').map(part => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&')).join('.*')}$`, 's').test(name));
+const fits = (patterns, name) => patterns.split(',').some(pattern => new RegExp(`^${pattern.split('*').map(patternOf).join('.*')}$`, 's').test(name));
 
 /** @param {Action} action */
 function isAllowed({ deploys }) {

@@ -87,6 +87,9 @@ export function shellWord(word) {
   return /\p{C}/u.test(word) ? `$'${word.replace(/[^\w .-]/gu, hexEscapes)}'` : `'${word.replace(/['\\]/g, "'\\$&'")}'`;
 }
 
+/** A regular expression that matches exactly this text. @param {string} text */
+export const patternOf = text => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+
 /** @template K, V @param {Map<K, V>} map @param {K} key @param {(key: K) => V} make */
 export const getOrAdd = (map, key, make) => map.get(key) ?? /** @type {V} */ (map.set(key, make(key)).get(key));
 

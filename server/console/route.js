@@ -23,11 +23,3 @@ export const boundTo = name => ({
   value: parameter(name),
   oninput: (/** @type {{ target: HTMLInputElement }} */ event) => setParameters({ [name]: event.target.value }),
 });
-
-export const searchWords = () => parameter('q').toLowerCase().split(/\s+/).filter(Boolean);
-
-/** Makes a test for whether a text has every word of the search. */
-export function searchTest() {
-  const wanted = searchWords();
-  return (/** @type {string} */ text) => wanted.every(word => text.toLowerCase().includes(word));
-}

@@ -6,7 +6,8 @@ import { h } from './dom.js';
 import { decisionOf } from './findings.js';
 import { percent, stepsText, time, words } from './format.js';
 import { badge, command, field, heading, search, table, whenAnswered } from './parts.js';
-import { parameter, searchTest, setParameters, to } from './route.js';
+import { parameter, setParameters, to } from './route.js';
+import { searchIn, versionsIn } from './search.js';
 
 /** @param {Partial<Message<'AuditedRecord'>>} record */
 function describe({ silo, rollout, drain, policy, actorType, service } = {}) {
@@ -34,13 +35,29 @@ export function inWords(entry) {
     change: [...new Set([describe(entry.before), describe(entry.after)])].filter(Boolean).join(' → ') };
 }
 
+/**
+ * @param {Message<'AuditEntry'>} entry @param {string} head the first cells of its line @param {string} details the others
+ * @returns {import('./search.js').Subject}
+ */
+function subjectOf({ kind, key = '', after }, head, details) {
+  const { rollout, silo } = after ?? {};
+  const isKeyedByName = ['RECORD_KIND_POLICY', 'RECORD_KIND_ACTOR_TYPE', 'RECORD_KIND_SERVICE'].includes(kind ?? '');
+  const builds = [rollout?.fromBuild, rollout?.targetBuild].flatMap(build => [buildName(build), build?.version ?? '']);
+  return {
+    types: rollout?.actorTypes.map(({ actorType: type, targetVersion }) => ({ type, version: targetVersion || rollout.targetVersion })),
+    names: [isKeyedByName ? key : '', rollout?.service ?? silo?.service ?? ''],
+    versions: [...builds, rollout?.targetVersion ?? '', ...versionsIn(details)],
+    text: `${head} ${details}`,
+  };
+}
+
 /** @param {Message<'AuditEntry'>} entry */
 function lineOf(entry) {
   const { when, who, what, change, why } = inWords(entry);
   const rollout = entry.after?.rollout;
   const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
   const of = rollout ? releaseName(rollout) : key;
-  return { number: entry.number, text: [when, who, what, of, change, why, rollout?.actorTypes.map(type => type.actorType)].join(' '),
+  return { number: entry.number, subject: subjectOf(entry, [when, who, what, of].join(' '), `${change} ${why}`),
     cells: [when, who, what, rollout ? h('a', { href: to('rollout', { number: rollout.number }) }, of) : of, change,
       [why, entry.forced && [' ', badge('forced')]]] };
 }
@@ -70,7 +87,6 @@ function onsubmit(event) {
 }
 
 export function auditView() {
-  const matches = searchTest();
   const [type, silo, since, until] = ['type', 'silo', 'since', 'until'].map(parameter);
   const filter = { actorType: type, siloId: silo, since, until };
   return [
@@ -80,7 +96,7 @@ export function auditView() {
         field('Since', h('input', { name: 'since', type: 'datetime-local', value: toLocal(since) })),
         field('Until', h('input', { name: 'until', type: 'datetime-local', value: toLocal(until) })), h('button', {}, 'Filter')),
       whenAnswered(ask(['audit', connection.storeId, filter], makeLoader(filter)), lines => table('Audit log',
-        ['When', 'Who', 'What', 'Of', 'Change', 'Why'], lines.filter(line => matches(line.text)).map(line => line.cells), 'No entries.'))),
+        ['When', 'Who', 'What', 'Of', 'Change', 'Why'], searchIn(lines, line => line.subject).found.map(line => line.cells), 'No entries.'))),
     command('audit', [], { type, silo, since, until }),
   ];
 }

@@ -1,9 +1,11 @@
 // Who asks for which version.
+import { searchNames, servicesWith } from './builds.js';
 import { versions } from './cluster.js';
 import { h } from './dom.js';
-import { byName, number } from './format.js';
+import { byName, number, words } from './format.js';
 import { askedFor, badge, callerList, command, heading, note, search, table, typeLink, versionChip, versionState } from './parts.js';
-import { searchTest, to } from './route.js';
+import { to } from './route.js';
+import { searchIn, versionsIn } from './search.js';
 
 /** @param {Message<'ActorTypeVersion'>} entry */
 function cellsOf(entry) {
@@ -15,12 +17,19 @@ function cellsOf(entry) {
     callerList(callers) || note('nobody asked for this version')];
 }
 
+/** @param {Message<'ActorTypeVersion'>} entry @returns {import('./search.js').Subject} */
+const subjectOf = entry => ({
+  types: [{ type: entry.actorType ?? '', version: entry.version }],
+  names: servicesWith(entry.actorType).flatMap(searchNames),
+  versions: versionsIn(entry.range ?? ''),
+  text: [!entry.version && askedFor(entry), ...entry.callers.flatMap(({ name = 'unnamed', unserved }) => [name, words(unserved)])].filter(Boolean).join(' '),
+});
+
 export function callersView() {
-  const matches = searchTest();
-  const rows = (versions().value ?? []).filter(one => matches(`${one.actorType} ${askedFor(one)} ${callerList(one.callers)}`))
-    .sort((a, b) => Number(!a.unserved) - Number(!b.unserved) || byName(a.actorType, b.actorType)).map(cellsOf);
+  const rows = searchIn(versions().value ?? [], subjectOf).found
+    .toSorted((a, b) => Number(!a.unserved) - Number(!b.unserved) || byName(a.actorType, b.actorType)).map(cellsOf);
   return [
-    heading('Who calls which version', search('Type, version or caller')),
+    heading('Who calls which version', search('Type, service, version or caller')),
     note('The versions that callers asked for in the last 10 minutes. A policy or a rollout may have sent them to another one. ',
       'A version is retirable when nobody has needed it for that long, and unknown until the tracker has counted for that long.'),
     h('div.card', {}, table('Versions', ['Actor type', 'Version', 'State', 'Schedulable silos', 'Callers (finds)'], rows, 'No version matches.')),

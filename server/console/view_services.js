@@ -1,11 +1,12 @@
 // The list of services, each with a bar of its builds. The overview shows it too.
-import { services } from './builds.js';
+import { searchNames, services, versionOf } from './builds.js';
 import { lastRolloutOfService, statesOf } from './cluster.js';
 import { h } from './dom.js';
 import { age, count, groupBy, number, percent, withVersion, worded } from './format.js';
 import { askLoads } from './loads.js';
 import { bar, command, heading, legend, note, row, search, serviceLink, toneOf, typeLink } from './parts.js';
-import { searchTest, to } from './route.js';
+import { to } from './route.js';
+import { searchIn } from './search.js';
 
 /** @typedef {import('./builds.js').Service} Service */
 /** @typedef {import('./builds.js').Build} Build */
@@ -71,12 +72,19 @@ export function runningServices() {
   return running.length > 0 && servicesCard(running, h('a', { href: to('services') }, `And ${count(running.length - SERVICES_SHOWN, 'more service')}`));
 }
 
+/** @param {Service} service @returns {import('./search.js').Subject} */
+const subjectOf = service => ({
+  types: service.types.flatMap(type => service.builds.map(({ silos: [silo], shownVersion }) => (
+    { type, version: silo ? versionOf(silo, type) : shownVersion }))),
+  names: searchNames(service),
+  versions: service.builds.map(build => build.name),
+  text: service.builds.map(build => build.name).join(' '),
+});
+
 export function servicesView() {
-  const matches = searchTest();
-  const found = services().filter(({ name, types, builds }) => builds.length > 0
-    && matches([name, ...types, ...builds.map(build => withVersion(build.name, build.shownVersion))].join(' ')));
+  const { found } = searchIn(services().filter(service => service.builds.length > 0), subjectOf);
   return [
-    heading('Services', search('Service, build or type')),
+    heading('Services', search('Service, build, type or version')),
     found.length > 0 ? servicesCard(found, note(`And ${count(found.length - SERVICES_SHOWN, 'more service')}. Search to find one.`))
       : h('div.card', {}, note('No service matches.')),
     command('services'),

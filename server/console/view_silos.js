@@ -1,5 +1,5 @@
 // The matrix of silos and actor types: one table for each service, in one box that scrolls. Only the cells in sight are in the document.
-import { buildsBySilo, services, versionOf } from './builds.js';
+import { buildsBySilo, searchNames, services, versionOf } from './builds.js';
 import { crashList, derived, edition, hasLeft, isAlive, isOpen, rollouts, serviceOf, silos, statesOf, zoneOf } from './cluster.js';
 import { h, redraw } from './dom.js';
 import { age, byName, count, endpoint, groupBy, number, time } from './format.js';
@@ -8,9 +8,11 @@ import {
   badge, card, chip, command, heading, legend, meter, note, options, search, serviceLink, siloBadges, siloLink, typeLink, versionChip,
 } from './parts.js';
 import { hasOtherContract } from './problems.js';
-import { boundTo, parameter, searchWords, setParameters, to } from './route.js';
+import { boundTo, parameter, setParameters, to } from './route.js';
+import { isSearching, searchIn } from './search.js';
 import { stopCheck } from './stop.js';
 
+/** @typedef {import('./builds.js').Service} Service */
 /** @typedef {{ key: string, name: string, rows: Silo[], columns: string[][] }} Section the types of a column have the same versions */
 /** @typedef {{ name: string, px: number, cell: (silo: Silo) => Content }} Detail a column before those of the types */
 
@@ -30,9 +32,13 @@ const allZones = distinct(zoneOf);
 const allStates = distinct(statesOf);
 const crashedIds = derived(() => new Set(rollouts().filter(isOpen).flatMap(crashList).map(crash => crash.siloId)));
 
-/** @param {Silo} silo */
-const textOf = silo => [silo.siloId, zoneOf(silo), endpoint(silo), silo.buildId, ...statesOf(silo),
-  ...Object.entries(silo.labels).map(label => label.join('='))].join(' ').toLowerCase();
+/** @param {{ silo: Silo, service: Service }} member @returns {import('./search.js').Subject} */
+const subjectOf = ({ silo, service }) => ({
+  types: Object.entries(silo.actorTypeVersions).map(([type, { version }]) => ({ type, version })),
+  names: searchNames(service),
+  versions: [silo.buildId ?? ''],
+  text: [silo.siloId, zoneOf(silo), endpoint(silo), silo.buildId, ...statesOf(silo), ...Object.entries(silo.labels).map(label => label.join('='))].join(' '),
+});
 
 /** A silo of a service that names no version offers 0. A column of zeros would look like counts. @param {Silo} silo @param {string} type */
 const namesVersion = (silo, type) => versionOf(silo, type) && !(silo.service && versionOf(silo, type) === '0');
@@ -43,25 +49,23 @@ function columnsOf(rows, types) {
   return [...groupBy(filled, type => filled.length > TYPES_APART ? rows.map(silo => versionOf(silo, type)).join() : type).values()];
 }
 
-/**
- * Words that are part of a type's name choose the columns. A silo must have each word, in its own text or in these columns.
- * Silos that have left show only in a search, or if their state is chosen.
- * @param {import('./builds.js').Service} service @returns {Section}
- */
-function select({ key, name, types, silos: members }) {
-  const [wanted, zone, state] = [searchWords(), parameter('zone'), parameter('state')];
-  const named = types.filter(type => wanted.some(word => !/^[\d.]+$/.test(word) && type.toLowerCase().includes(word)));
-  const shown = named.length > 0 ? named : types;
-  /** @param {Silo} silo @param {string} word */
-  const has = (silo, word) => textOf(silo).includes(word) || named.some(type => versionOf(silo, type) && type.toLowerCase().includes(word))
-    || shown.some(type => versionOf(silo, type)?.toLowerCase().startsWith(word));
-  const rows = members.filter(silo => (!zone || zoneOf(silo) === zone) && (!state || statesOf(silo).includes(state))
-    && (state || wanted.length > 0 || !hasLeft(silo)) && wanted.every(word => has(silo, word)));
-  return { key, name, rows, columns: columnsOf(rows, shown) };
+/** Silos that have left show only in a search, or if their state is chosen. @param {Silo} silo */
+function passesFilters(silo) {
+  const [zone, state] = [parameter('zone'), parameter('state')];
+  return (!zone || zoneOf(silo) === zone) && (!state || statesOf(silo).includes(state)) && (state || isSearching() || !hasLeft(silo));
 }
 
-const selection = derived(() => services().filter(({ name }) => [name, ''].includes(parameter('service'))).map(select).filter(({ rows }) => rows.length > 0),
-  () => `${edition} ${location.hash}`);
+/** The types that the search names choose the columns. @returns {Section[]} */
+function select() {
+  const { found, typesAmong } = searchIn(services().flatMap(service => service.silos.map(silo => ({ silo, service }))), subjectOf);
+  const chosen = found.filter(({ silo, service }) => [service.name, ''].includes(parameter('service')) && passesFilters(silo));
+  return [...groupBy(chosen, member => member.service)].map(([{ key, name, types }, members]) => {
+    const rows = members.map(member => member.silo);
+    return { key, name, rows, columns: columnsOf(rows, typesAmong(types)) };
+  });
+}
+
+const selection = derived(select, () => `${edition} ${location.hash}`);
 
 /** The width of a column that fits the longest of these names, within limits. @param {string[]} names */
 const widthFor = names => Math.min(260, 12 + LETTER_PX * names.reduce((most, name) => Math.max(most, name.length), 9));
@@ -178,7 +182,7 @@ export function silosView() {
   const mayAsk = ids.length > 0 && ids.length < silos().filter(isAlive).length;
   const asks = mayAsk && parameter('stop') !== '';
   return [
-    heading('Silos', search('Silo, type, version, build or label'),
+    heading('Silos', search('Silo, service, type, version or label'),
       filter('service', services().map(service => service.name)), filter('zone', allZones()), filter('state', allStates())),
     h('div.row.heading', {}, h('p.muted', { role: 'status' }, `${number(rows.length)} of ${count(silos().length, 'silo')}`,
       left > 0 && [' · ', h('a', { href: to('silos', { service: parameter('service'), state: 'left' }) }, `${number(left)} stopped in order`)]),

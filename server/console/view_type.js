@@ -1,7 +1,7 @@
 // The list of actor types, and the page of one type: who gets no silo, its versions, callers, traffic, silos, homes and policy.
 import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
-import { services, versionOf } from './builds.js';
+import { searchNames, services, servicesWith, versionOf } from './builds.js';
 import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
 import { h } from './dom.js';
 import { crashesOf } from './findings.js';
@@ -11,7 +11,8 @@ import {
   versionChip, versionState, whenAnswered,
 } from './parts.js';
 import { rolloutSummary } from './release.js';
-import { parameter, searchTest, to } from './route.js';
+import { parameter, to } from './route.js';
+import { searchIn } from './search.js';
 import { tiles } from './tiles.js';
 import { trafficCharts } from './traffic.js';
 import { homesCard } from './type_homes.js';
@@ -34,7 +35,7 @@ const unservedOf = type => callersOf(type).filter(caller => caller.unserved && c
 const offeredVersions = type => (versionsByType().get(type) ?? []).filter(one => one.silos);
 
 /** @param {string} type */
-const servicesOf = type => services().filter(service => service.types.includes(type)).map(({ name }) => serviceLink(name));
+const servicesOf = type => servicesWith(type).map(({ name }) => serviceLink(name));
 
 /** @param {string} type */
 function unservedNotice(type) {
@@ -126,12 +127,18 @@ function summaryCells(type) {
     row(number(new Set(callers.map(caller => caller.name)).size), unserved > 0 && h('span.badge.bad', {}, `${count(unserved, 'gets', 'get')} no silo`))];
 }
 
+/** @param {string} type @returns {import('./search.js').Subject} */
+const subjectOf = type => ({
+  types: [{ type }, ...offeredVersions(type).map(({ version }) => ({ type, version }))],
+  names: servicesWith(type).flatMap(searchNames),
+});
+
 export function typesView() {
   /** @param {string} type */
   const isServed = type => Number(!entriesByType().get(type)?.some(entry => entry.unserved));
-  const types = [...entriesByType().keys()].filter(searchTest()).sort((a, b) => isServed(a) - isServed(b) || byName(a, b));
+  const types = searchIn([...entriesByType().keys()], subjectOf).found.sort((a, b) => isServed(a) - isServed(b) || byName(a, b));
   return [
-    heading('Actor types', search('Type')),
+    heading('Actor types', search('Type, service or version')),
     h('div.card', {}, table('Actor types', ['Actor type', 'Service', 'Versions', 'Silos', 'Callers'], types.map(summaryCells), 'No type matches.')),
     command('versions'),
   ];

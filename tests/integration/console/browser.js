@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
-import { PATIENCE_MS, ROOT, shell, Tracker } from './tracker.js';
+import { PATIENCE_MS, ROOT, shell, Tracker, until } from './tracker.js';
 
 export const launch = () => chromium.launch({
   executablePath: process.env.CHROMIUM ?? shell('command -v chromium').trim(),
@@ -18,6 +18,18 @@ export const see = (scope, text) => scope.getByText(text).first().waitFor();
 export const seeNo = (scope, text) => scope.getByText(text).first().waitFor({ state: 'detached' });
 export const press = (scope, name) => scope.getByRole('button', { name, exact: true }).first().click();
 export const follow = (scope, name) => scope.getByRole('link', { name }).first().click();
+
+/** Waits until the elements have exactly these texts, in any order. */
+export async function textsAre(locator, wanted) {
+  const texts = async () => (await locator.allTextContents()).sort();
+  const sorted = wanted.toSorted();
+  await until(async () => (await texts()).join('\n') === sorted.join('\n')).catch(async error => {
+    assert.deepEqual(await texts(), sorted);
+    throw error;
+  });
+}
+
+export const silosAre = (page, ids) => textsAre(page.locator('.matrix tbody th'), ids);
 
 /** Presses the button of an action and confirms it. Returns the command that the dialog showed. */
 export async function act(page, name, fill) {
