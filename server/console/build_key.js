@@ -46,6 +46,12 @@ export function signatureOf(silo) {
 }
 
 /** @type {Map<string, string>} by signature */
+const guessedKeys = new Map();
+
+/** Without a service, the tracker's key covers only the types. This one covers the versions and the build id too. @param {Silo} silo */
+export const guessedKeyOf = silo => getOrAdd(guessedKeys, signatureOf(silo).build, signature => String(hashText(0n, signature)));
+
+/** @type {Map<string, string>} by signature */
 const keys = new Map();
 
 /** The `key` that the silo's build has in the record of a service. @param {Silo} silo */

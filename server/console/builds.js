@@ -1,17 +1,17 @@
 // Sorts silos into services and builds. The tracker's records decide for silos that belong to a service, and the console guesses for the others.
 // In a guess, silos have one build if they have the same actor types, versions and build id. A service is all builds with mostly the same types.
-import { buildKeyOf, signatureOf } from './build_key.js';
+import { buildKeyOf, guessedKeyOf, signatureOf } from './build_key.js';
 import { buildName, buildVersion, derived, edition, isAlive, isRejected, serviceOf, serviceRecords, silos, standingIn, versions } from './cluster.js';
 import { byName, count, getOrAdd, groupBy } from './format.js';
 import { colourOf, standingColour } from './parts.js';
 
 /**
  * @typedef {object} Build
+ * @property {string} key tells it from the other builds of its service
  * @property {string} name
  * @property {string} [shownVersion] stands beside the name; the name of a guessed build has the version already
  * @property {Silo[]} silos the living ones
  * @property {string} colour
- * @property {string} query the search that finds its silos among those of its service
  * @property {string} [standing]
  * @property {number} [basisPoints] its share of the actors, if the tracker has a record of the service
  */
@@ -47,8 +47,8 @@ function recordedService(record, members) {
     .map(([key, [silo]]) => ({ key, slots: 0, buildId: silo.buildId, version: versionOf(silo, typesOf(silo)[0]) ?? '0' }));
   const builds = [...record.builds, ...unlisted].map(build => {
     const standing = standingIn(record, build.key);
-    return { name: buildName(build), shownVersion: buildVersion(build), silos: living.get(build.key ?? '') ?? [],
-      standing, colour: standingColour(standing), query: build.buildId ?? build.version ?? '', basisPoints: shareOfSlots(build.slots) };
+    return { key: build.key ?? '', name: buildName(build), shownVersion: buildVersion(build), silos: living.get(build.key ?? '') ?? [],
+      standing, colour: standingColour(standing), basisPoints: shareOfSlots(build.slots) };
   });
   return { key: record.name ?? '', name: record.name ?? '', record, builds, types: allTypes(members), silos: inOrder(builds, members) };
 }
@@ -75,8 +75,7 @@ function describeBuild(silo, telling, all) {
   let name = isUniform ? version : `${type} ${version}${types.length > 1 ? ` and ${count(types.length - 1, 'more type')}` : ''}`;
   if (types.length === 0) name = type ? `without ${telling[0]}` : 'no versions';
   const standing = isRejected(silo) ? 'rejected' : undefined;
-  return { version, standing, name: silo.buildId ? `${name} (${silo.buildId})` : name, colour: standing ?? colourOf(type, version),
-    query: version && `${type} ${version}` };
+  return { version, standing, name: silo.buildId ? `${name} (${silo.buildId})` : name, colour: standing ?? colourOf(type, version) };
 }
 
 /**
@@ -93,7 +92,7 @@ function guessBuilds(members, types) {
     /** @param {string} type */
     const buildsAlike = type => byVersion.get(type)?.get(versionOf(same[0], type))?.length ?? 0;
     const telling = differences(index === 0 ? groups : [same]).sort((a, b) => buildsAlike(a) - buildsAlike(b));
-    return { ...describeBuild(same[0], telling.length > 0 ? telling : types, types), silos: same };
+    return { ...describeBuild(same[0], telling.length > 0 ? telling : types, types), key: guessedKeyOf(same[0]), silos: same };
   }).sort((a, b) => byName(a.version, b.version) || byName(a.name, b.name));
 }
 
@@ -114,6 +113,14 @@ function guessServices(members) {
   });
 }
 
+/** Links find a service by its name, so no two services may have the same one. @param {Service} service @param {Set<string>} taken */
+function withFreeName(service, taken) {
+  let { name } = service;
+  for (let number = 2; taken.has(name); number++) name = `${service.name} (${number})`;
+  taken.add(name);
+  return { ...service, name };
+}
+
 /** If the ids of its silos give a guessed service no name of its own, a type does. @returns {Service[]} by name */
 function findServices() {
   const members = groupBy(silos(), serviceOf);
@@ -124,7 +131,8 @@ function findServices() {
   const ownType = ({ types }) => types.find(type => uses.get(type)?.length === 1) ?? (types.join(', ') || 'no types');
   /** @param {Service} service */
   const hasName = ({ name, record, silos: [first] }) => record || first.service || (name && namesakes.get(name)?.length === 1);
-  return all.map(service => hasName(service) ? service : { ...service, name: ownType(service) }).sort((a, b) => byName(a.name, b.name));
+  const taken = new Set(all.filter(hasName).map(service => service.name));
+  return all.map(service => hasName(service) ? service : withFreeName({ ...service, name: ownType(service) }, taken)).sort((a, b) => byName(a.name, b.name));
 }
 
 /** The colours of guessed builds come from the states of the versions. */

@@ -13,7 +13,7 @@ function cellsOf(entry) {
   return [
     actorType ? typeLink(actorType) : 'other types', version ? versionChip(actorType, version) : askedFor(entry),
     [version && versionState(entry), ' ', unserved && badge('gets no silo')],
-    version && h('a', { href: to('silos', { q: `${actorType} ${version}` }) }, `${number(eligibleSilos)} of ${number(silos)}`),
+    version && h('a', { href: to('silos', { type: actorType, version }) }, `${number(eligibleSilos)} of ${number(silos)}`),
     callerList(callers) || note('nobody asked for this version')];
 }
 

@@ -13,7 +13,7 @@ function zonesCard() {
   return zones.length > 0 && card('Silos by zone', h('ul.bars', {}, zones.map(([zone, members]) => h('li', { key: zone },
     h('a', { href: to('silos', { zone }) }, zone),
     bar([...groupBy(members, silo => statesOf(silo)[0])].sort(([a], [b]) => byName(a, b)).map(([state, { length }]) => (
-      { colour: toneOf(state), size: length, text: `${number(length)} ${state}`, href: to('silos', { zone, state }) })))))));
+      { colour: toneOf(state), size: length, text: `${number(length)} ${state}`, href: to('silos', { zone, mainState: state }) })))))));
 }
 
 const servedTypes = () => [...versionsByType().values()].filter(all => all.some(version => version.silos));

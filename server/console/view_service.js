@@ -37,7 +37,7 @@ function buildsCard(service, hasOpenRollout) {
   const rows = (builds.length > FEW ? runningFirst : builds).map(build => [
     row(chip(build.colour, build.name), versionNote(build.shownVersion), build.standing && badge(build.standing)),
     ...record ? [shareMeter(build.basisPoints)] : [],
-    h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
+    h('a', { href: to('silos', { service: name, build: build.key }) }, count(build.silos.length, 'silo')),
     ...isCalled ? [build.silos.length > 0 && showCalls(callsOf(build.silos))] : [],
     row(loadText(build.silos), build.silos.length > 0 && h('span.muted', { title: time(runsSince(build)) }, `up ${age(runsSince(build))}`),
       record && buttons(buildActions(service, build, hasOpenRollout)))]);
@@ -47,11 +47,11 @@ function buildsCard(service, hasOpenRollout) {
 }
 
 /** @param {Service} service @param {Build} build */
-function silosOfBuild(service, { name, colour, silos, query }) {
+function silosOfBuild(service, { key, name, colour, silos }) {
   const isCalled = hasCalls(callsOf(silos));
   return h(`div.side.${colour}`, {},
     row(chip(colour, name), note(`${count(silos.length, 'silo')} alive`, isCalled && ', with the calls of the last minute')),
-    tiles(worstFirst(silos), new Map(), { service: service.name, q: query }, silo => isCalled && showCalls(callsOf([silo]))));
+    tiles(worstFirst(silos), new Map(), { service: service.name, build: key }, silo => isCalled && showCalls(callsOf([silo]))));
 }
 
 /** @param {Service} service */

@@ -35,8 +35,8 @@ export const runningBuilds = service => service.builds.filter(build => build.sil
 
 /** The tracker knows no shares for a guessed service, so its silos count instead. @param {string} service @param {Build} build */
 function buildPart(service, build) {
-  const { name, shownVersion, silos, colour, standing, basisPoints, query } = build;
-  return { colour, size: basisPoints ?? silos.length, href: to('silos', { service, q: query }),
+  const { key, name, shownVersion, silos, colour, standing, basisPoints } = build;
+  return { colour, size: basisPoints ?? silos.length, href: to('silos', { service, build: key }),
     text: [`${withVersion(name, shownVersion)} on ${count(silos.length, 'silo')}${standing === 'rejected' ? ', rejected' : ''}`,
       basisPoints !== undefined && worded(lastRolloutOfService(service), `${percent(basisPoints)} of the actors`),
       `up ${age(runsSince(build))}`].filter(Boolean).join(' · ') };

@@ -9,7 +9,8 @@ import {
 } from './parts.js';
 import { hasOtherContract } from './problems.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
-import { isSearching, searchIn } from './search.js';
+import { searchIn } from './search.js';
+import { filterNotes, filterTest } from './silo_filters.js';
 import { stopCheck } from './stop.js';
 
 /** @typedef {import('./builds.js').Service} Service */
@@ -49,19 +50,14 @@ function columnsOf(rows, types) {
   return [...groupBy(filled, type => filled.length > TYPES_APART ? rows.map(silo => versionOf(silo, type)).join() : type).values()];
 }
 
-/** Silos that have left show only in a search, or if their state is chosen. @param {Silo} silo */
-function passesFilters(silo) {
-  const [zone, state] = [parameter('zone'), parameter('state')];
-  return (!zone || zoneOf(silo) === zone) && (!state || statesOf(silo).includes(state)) && (state || isSearching() || !hasLeft(silo));
-}
-
 /** The types that the search names choose the columns. @returns {Section[]} */
 function select() {
   const { found, typesAmong } = searchIn(services().flatMap(service => service.silos.map(silo => ({ silo, service }))), subjectOf);
-  const chosen = found.filter(({ silo, service }) => [service.name, ''].includes(parameter('service')) && passesFilters(silo));
+  const passes = filterTest();
+  const chosen = found.filter(({ silo, service }) => passes(silo, service.name));
   return [...groupBy(chosen, member => member.service)].map(([{ key, name, types }, members]) => {
     const rows = members.map(member => member.silo);
-    return { key, name, rows, columns: columnsOf(rows, typesAmong(types)) };
+    return { key, name, rows, columns: columnsOf(rows, parameter('type') ? [parameter('type')] : typesAmong(types)) };
   });
 }
 
@@ -178,12 +174,13 @@ const filter = (name, values) => h('select', { 'aria-label': name, ...boundTo(na
 export function silosView() {
   const rows = selection().flatMap(section => section.rows);
   const ids = rows.filter(isAlive).map(silo => silo.siloId);
-  const left = silos().filter(hasLeft).length;
+  const left = services().filter(({ name }) => [name, ''].includes(parameter('service'))).flatMap(service => service.silos).filter(hasLeft).length;
   const mayAsk = ids.length > 0 && ids.length < silos().filter(isAlive).length;
   const asks = mayAsk && parameter('stop') !== '';
   return [
     heading('Silos', search('Silo, service, type, version or label'),
       filter('service', services().map(service => service.name)), filter('zone', allZones()), filter('state', allStates())),
+    filterNotes(),
     h('div.row.heading', {}, h('p.muted', { role: 'status' }, `${number(rows.length)} of ${count(silos().length, 'silo')}`,
       left > 0 && [' · ', h('a', { href: to('silos', { service: parameter('service'), state: 'left' }) }, `${number(left)} stopped in order`)]),
       mayAsk && h('button', { 'aria-expanded': String(asks), onclick: () => setParameters({ stop: asks ? '' : 'yes' }) }, 'May I stop these?'), legend()),

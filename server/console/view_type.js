@@ -96,7 +96,7 @@ function silosCard(type) {
     const version = versionOf(same[0], type) ?? '';
     return h(`div.side.${colourOf(type, version)}`, { key },
       row(versionChip(type, version), note(`${count(same.filter(isAlive).length, 'silo')} alive`)),
-      tiles(same, new Map([...crashes].filter(([id]) => same.some(silo => silo.siloId === id))), { q: `${type} ${version}` }));
+      tiles(same, new Map([...crashes].filter(([id]) => same.some(silo => silo.siloId === id))), { type, version }));
   });
   return sides.length > 0 && card('Silos', h('div.columns.sides', {}, sides));
 }

@@ -1,5 +1,6 @@
 // Searches and links select exactly.
-import { scenes, see, silosAre, textsAre } from './browser.js';
+import assert from 'node:assert/strict';
+import { card, follow, inspect, press, scenes, see, silosAre, textsAre } from './browser.js';
 
 /** Its names and versions are parts of each other, and of addresses. */
 async function fillLookalikes(tracker) {
@@ -18,6 +19,26 @@ async function searchAll(page, cells, table) {
     await page.getByRole('searchbox').fill(search);
     await page.evaluate(() => new Promise(requestAnimationFrame));
     await textsAre(cells, found);
+  }
+}
+
+/** Follows the link, compares the list of silos, and goes back. */
+async function opens(page, link, ids) {
+  await link.click();
+  await see(page.getByRole('status'), new RegExp(`^${ids.length} of`));
+  await silosAre(page, ids);
+  await page.goBack();
+}
+
+const link = (scope, name) => scope.getByRole('link', { name });
+const row = (scope, name) => scope.getByRole('row', { name });
+const numbered = (prefix, length) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
+
+/** Registers silos that look like the others, and ends them: one in order, and one by a crash. */
+async function addDead(tracker, prefix, versions, more) {
+  for (const crashed of [false, true]) {
+    await tracker.register(`${prefix}-dead-${crashed}`, versions, more);
+    await tracker.call('DELETE', `silos/${prefix}-dead-${crashed}?crashed=${crashed}`);
   }
 }
 
@@ -62,5 +83,97 @@ scenes({
     await see(log, 'it needs');
     await searchAll(log, log.locator('td:nth-child(4)'),
       { '1.4.1': ['OrderActor 1.4.1'], 'v1.4.12': ['BackOrderActor 1.4.12'], OrderActor: ['OrderActor 1.4.1'], '2.1': ['orde'], need: ['back', 'orde'] });
+  },
+
+  async 'the link of a build opens its living silos, also if two builds have one id'({ start, open }) {
+    const tracker = await start();
+    const latest = { service: 'shop', buildId: 'latest' };
+    await tracker.register('one', { Order: '1.4.1' }, latest);
+    await addDead(tracker, 'shop', { Order: '1.4.1' }, latest);
+    for (const id of ['two-a', 'two-b']) await tracker.register(id, { Order: '1.4.12' }, latest);
+    const page = await open(tracker);
+    await opens(page, link(page, '(1.4.1) on 1 silo'), ['one']);
+    await opens(page, link(page, '(1.4.12) on 2 silos'), ['two-a', 'two-b']);
+
+    await follow(page.locator('.services'), /^shop$/);
+    await opens(page, link(card(page, 'Builds'), '2 silos'), ['two-a', 'two-b']);
+    await follow(card(page, 'Builds'), '1 silo');
+    await press(page, 'May I stop these?');
+    await see(page, 'qvtctl silo can-stop one --endpoint');
+    await see(page, 'The list has only living silos of the build latest');
+    await inspect(page, 'silos-filtered');
+    await press(page, 'Remove this filter');
+    await silosAre(page, ['one', 'two-a', 'two-b', 'shop-dead-true']);
+  },
+
+  async 'the links of guessed builds and of versions open the silos that they count'({ start, open }) {
+    const tracker = await start();
+    const both = (order, back) => ({ OrderActor: order, BackOrderActor: back });
+    await tracker.register('shop-1', both('1.4.1', '1.0.0'), { buildId: 'x' });
+    await tracker.register('shop-2', both('1.4.1+hotfix', '1.0.0'), { buildId: 'x' });
+    await tracker.register('shop-3', both('1.4.1', '1.0.0'), { buildId: 'y' });
+    await tracker.register('shop-4', both('1.4.12', '1.4.1'));
+    await tracker.register('shop-5', both('1.4.1-rc.1', '1.0.0'));
+    await tracker.register('shop-6', both('1.4', '1.0.0'));
+    await addDead(tracker, 'shop', both('1.4.1', '1.0.0'), { buildId: 'x' });
+    const page = await open(tracker, '#callers');
+    await opens(page, link(row(page, /^OrderActor 1\.4\.1 /), '3 of 3'), ['shop-1', 'shop-2', 'shop-3']);
+    await opens(page, link(row(page, /^OrderActor 1\.4 /), '1 of 1'), ['shop-6']);
+
+    await follow(page, 'Services');
+    const builds = page.locator('.services a.key');
+    await builds.first().waitFor();
+    const opened = [];
+    for (let index = 0; index < 6; index++) {
+      await builds.nth(index).click();
+      await see(page.getByRole('status'), /^1 of 8 silos/);
+      opened.push(await page.locator('.matrix tbody th').textContent());
+      await page.goBack();
+    }
+    assert.deepEqual(opened.sort(), ['shop-1', 'shop-2', 'shop-3', 'shop-4', 'shop-5', 'shop-6']);
+  },
+
+  async 'the links of states, zones and stopped silos open the silos that they count'({ start, open }) {
+    const tracker = await start();
+    const shop = { service: 'shop', buildId: 'a', zoneId: 'west' };
+    for (const id of ['held', 'held-and-ill', 'well']) await tracker.register(id, { Order: '1.0.0' }, shop);
+    await tracker.register('far', { Order: '1.0.0' }, { ...shop, zoneId: 'west-2' });
+    await addDead(tracker, 'shop', { Order: '1.0.0' }, shop);
+    await addDead(tracker, 'post', { Mail: '1.0.0' }, { service: 'post', buildId: 'a' });
+    await tracker.register('1', { shop: '1.0.0' }); // the console names its group after the type
+    tracker.run('qvtctl silo cordon held held-and-ill far 1');
+    await tracker.heartbeat('held-and-ill', { health: { cpuPercent: 99, memoryPercent: 95, latencyMs: 800 } });
+    const page = await open(tracker);
+    const west = card(page, 'Silos by zone').getByRole('listitem').filter({ has: page.getByRole('link', { name: 'west', exact: true }) });
+    await opens(page, link(west, '1 unhealthy'), ['held-and-ill']);
+    await opens(page, link(west, '1 cordoned'), ['held']);
+    await opens(page, link(west, '1 dead'), ['shop-dead-true']);
+    await opens(page, link(west, '1 active'), ['well']);
+    await opens(page, link(page.locator('.services'), '3 cordoned'), ['held', 'held-and-ill', 'far']);
+    await opens(page, link(page.locator('.services'), '1 cordoned'), ['1']);
+
+    await follow(page, /^Silos$/);
+    await opens(page, link(page, '2 stopped in order'), ['shop-dead-false', 'post-dead-false']);
+    await page.getByLabel('service', { exact: true }).selectOption('post');
+    await opens(page, link(page, '1 stopped in order'), ['post-dead-false']);
+  },
+
+  async 'the link below many tiles opens the living silos of that side'({ start, open }) {
+    const tracker = await start();
+    const [older, newer] = [numbered('old', 25), numbered('new', 26)];
+    for (const more of [{ cluster: 'types' }, { cluster: 'builds', service: 'shop', buildId: 'latest' }]) {
+      for (const id of older) await tracker.register(id, { Order: '1.4.1' }, more);
+      await tracker.register('gone', { Order: '1.4.1' }, more);
+      await tracker.call('DELETE', `clusters/${more.cluster}/silos/gone`);
+      for (const id of newer) await tracker.register(id, { Order: '1.4.12' }, more);
+      await tracker.register('other', { BackOrder: '1.4.1' }, { cluster: more.cluster });
+    }
+    tracker.run('qvtctl rollout start Order 1.4.12 --from 1.4.1 --step-time 1h --cluster types');
+
+    for (const view of ['types#type?name=Order', 'types#rollout?number=1', 'builds#rollout?number=1', 'builds#service?name=shop']) {
+      const page = await open(tracker, `?cluster=${view}`, { viewport: { width: 1360, height: 1400 } });
+      await opens(page, link(page, 'List the 25 living silos'), older);
+      await opens(page, link(page, 'List the 26 living silos'), newer);
+    }
   },
 });
