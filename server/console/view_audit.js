@@ -4,8 +4,9 @@ import { inCluster, list } from './api.js';
 import { basisPointsOf, buildName, connection, isOpen, releaseName } from './cluster.js';
 import { h } from './dom.js';
 import { decisionOf } from './findings.js';
-import { percent, stepsText, time, words } from './format.js';
+import { percent, time, words } from './format.js';
 import { badge, command, field, heading, search, table, whenAnswered } from './parts.js';
+import { policyText } from './policy_text.js';
 import { parameter, setParameters, to } from './route.js';
 import { searchIn, versionsIn } from './search.js';
 
@@ -18,12 +19,7 @@ function describe({ silo, rollout, drain, policy, actorType, service } = {}) {
   if (silo) return words(silo.status === 'SILO_STATUS_DEAD' ? silo.status : silo.scheduling);
   if (rollout) return isOpen(rollout) ? `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}` : words(rollout.state);
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
-  if (!policy) return words(drain?.phase).replace('announced', 'draining');
-  const { mode, range, selector, minReady, noOlder, otherContents, ramp, rollout: plan } = policy;
-  return Object.entries({ mode: words(mode), range, selector: words(selector), 'least eligible silos': minReady, 'no older': noOlder,
-    'other contents': words(otherContents), ramp: ramp?.targetVersion, steps: plan && stepsText(plan.steps),
-    'on bad version': words(plan?.onBadVersion), 'require comparison': plan?.requireComparison })
-    .filter(([, value]) => value).map(pair => pair.join(': ')).join(', ');
+  return policy ? policyText(policy) : words(drain?.phase).replace('announced', 'draining');
 }
 
 /** @param {Message<'AuditEntry'>} entry */

@@ -1,0 +1,63 @@
+// What the console tells an operator: the keys of a policy, the first steps, refusals, and commands that run as shown.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { scenes } from './browser.js';
+import { ROOT } from './tracker.js';
+
+const SCHEMAS = JSON.parse(readFileSync(join(ROOT, 'generated/openapi.json'), 'utf8')).components.schemas;
+
+/** The fields of a message and of the messages in it, such as `rollout.tolerate.latency`. */
+const fieldsOf = (schema, prefix = '') => Object.entries(schema.properties).flatMap(([name, field]) => {
+  const inner = SCHEMAS[/schemas\/(quark[\w.]+)/.exec(JSON.stringify(field))?.[1]];
+  return inner?.properties ? fieldsOf(inner, `${prefix}${name}.`) : prefix + name;
+});
+
+const FULL_POLICY = {
+  mode: 'COMPATIBILITY_MODE_RANGE', selector: 'SELECTOR_LATEST', range: '>=1.0.0', ramp: { targetVersion: 'v2.1.0', basisPoints: 700 }, minReady: 0,
+  otherContents: 'OTHER_CONTENTS_REFUSE', noOlder: false, balance: 'BALANCE_COUNT', inherits: true,
+  rollout: {
+    steps: [{ basisPoints: 1000, time: '600s', approval: true }, { basisPoints: 10000 }], onBadVersion: 'BAD_VERSION_ACTION_FREEZE',
+    requireComparison: true, keepCurrent: true, maxLoad: 3.5, tolerate: { failures: '0.5%', latency: '0.256s', endpoints: ['GET /<b>/*', '/old'] },
+  },
+};
+
+/** How the audit view shows each field of FULL_POLICY. */
+const SHOWN = {
+  mode: 'mode: range', selector: 'selector: latest', range: 'range: >=1.0.0', minReady: 'min ready: 0', otherContents: 'other contents: refuse',
+  noOlder: 'no older: false', balance: 'balance: count', inherits: 'inherits: true',
+  'ramp.basisPoints': 'ramp: 7%', 'ramp.targetVersion': '2.1.0', 'ramp.typedTargetVersion': 'to v2.1.0',
+  'rollout.steps.basisPoints': 'steps: 10%', 'rollout.steps.time': 'for 10 min', 'rollout.steps.approval': 'until approved',
+  'rollout.onBadVersion': 'on bad version: freeze', 'rollout.requireComparison': 'require comparison: true',
+  'rollout.keepCurrent': 'keep current: true', 'rollout.maxLoad': 'max load: 3.5', 'rollout.tolerate.failures': 'tolerate failures: 0.5%',
+  'rollout.tolerate.latency': 'tolerate latency: 0.256s', 'rollout.tolerate.endpoints': 'tolerate endpoints: "GET /<b>/*" and "/old"',
+};
+
+/** No stored policy has `inherited`. The column "Of" has the name. A second policy proves `zeroKeys`. */
+const NOT_IN_SHOWN = /^(inherited\.|(actorType|service|modRevision|etag|rollout\.zeroKeys)$)/;
+
+scenes({
+  async 'the audit view shows every key of a policy'({ start, open }) {
+    const fields = fieldsOf(SCHEMAS['quark.version.v1.Policy']).filter(field => !NOT_IN_SHOWN.test(field));
+    assert.deepEqual(Object.keys(SHOWN).sort(), fields.sort(), 'add the new field to FULL_POLICY and SHOWN');
+
+    const tracker = await start();
+    await tracker.call('PUT', 'actor-types/Full/policy', { policy: FULL_POLICY });
+    await tracker.call('PUT', 'actor-types/Zeros/policy', { policy: { inherits: true, rollout: { keepCurrent: false, maxLoad: 0 } } });
+    const page = await open(tracker, '#audit');
+    const changeOf = name => page.getByRole('row', { name }).getByRole('cell').nth(4).textContent();
+    const change = await changeOf('Full');
+    assert.deepEqual(Object.values(SHOWN).filter(text => !change.includes(text)), [], change);
+    assert.equal(await changeOf('Zeros'), 'inherits: true, keep current: false, max load: 0');
+
+    await page.route('**/audit*', async route => {
+      const json = await (await route.fetch()).json();
+      for (const { after } of json.entries) Object.assign(after.policy?.rollout ?? {}, { laterKey: { innerPart: 7 } });
+      for (const { after } of json.entries) Object.assign(after.policy ?? {}, { inherits: false });
+      await route.fulfill({ json });
+    });
+    await page.reload();
+    assert.equal(await changeOf('Zeros'), 'inherits: false, keep current: false, max load: 0, later key inner part: 7');
+    await page.unrouteAll({ behavior: 'wait' });
+  },
+});
