@@ -4,6 +4,10 @@ const TIMEOUT_MS = 15000; // a quiet watch gets a message every 4 s
 
 export const clusterName = new URLSearchParams(location.search).get('cluster') || 'default';
 
+const CONFLICT = 'Another operator, or the tracker itself, has changed this in the meantime. Close this dialog, look at the new state, and decide again.';
+const TOKEN = /^qvt_[\da-f]{16}_[\da-f]{64}$/i;
+const TOKEN_LENGTH = 85;
+
 /** The tracker answered with an error. */
 export class Refusal extends Error {
   /** @param {number} status of HTTP @param {string} message */
@@ -26,6 +30,13 @@ export const token = {
   },
 };
 
+/** Says what is wrong with the form of a token, or nothing. @param {string} text */
+export function faultOfToken(text) {
+  if (TOKEN.test(text)) return undefined;
+  const fault = text.length < TOKEN_LENGTH ? `This token is incomplete: it has ${text.length} of ${TOKEN_LENGTH} characters.` : 'This is not a token.';
+  return `${fault} Copy the whole token again, and nothing else. It begins with qvt_.`;
+}
+
 /** @param {Query} query @returns {string} with its `?`, or empty */
 export function queryText(query) {
   const pairs = Object.entries(query).flatMap(([name, values]) => [values || []].flat().map(value => [name, value]));
@@ -43,6 +54,7 @@ async function request(url, options = {}) {
     .catch(cause => { throw new Error('The tracker does not answer.', { cause }); });
   if (response.ok) return response;
   const status = await response.json().catch(() => ({})); // a proxy may answer with a page
+  if (status.details?.[0]?.reason === 'ETAG_MISMATCH') throw new Refusal(response.status, CONFLICT);
   throw new Refusal(response.status, status.message ?? `The answer was HTTP ${response.status}.`);
 }
 

@@ -47,6 +47,13 @@ function begin(action) {
   redraw();
 }
 
+/** A dialog belongs to the view that opened it. Call this when the operator leaves that view. */
+export function closeDialog() {
+  open = undefined;
+  element()?.close();
+  redraw();
+}
+
 /** If the fields have other values than at the last look, the dialog is drawn again. */
 function readForm() {
   const form = new FormData(element().querySelector('form') ?? undefined);

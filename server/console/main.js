@@ -1,8 +1,8 @@
 // The frame around the views: who is signed in, which cluster is shown, and whether the page is live.
 import { ask, forgetUnused } from './answers.js';
-import { clusterName, list, queryText, Refusal, token } from './api.js';
+import { clusterName, faultOfToken, list, queryText, Refusal, token } from './api.js';
 import { connection, follow, identity, poll, status, versions } from './cluster.js';
-import { dialog, settleDialog } from './dialog.js';
+import { closeDialog, dialog, settleDialog } from './dialog.js';
 import { drawWith, h, redraw, render } from './dom.js';
 import { count, time } from './format.js';
 import { badge, failure, field, heading, note, options, whenAnswered } from './parts.js';
@@ -29,7 +29,7 @@ const VIEWS = [
 
 /** @type {Promise<void> | undefined} */
 let following;
-/** @type {string | undefined} why the tracker refused the last token */
+/** @type {string | undefined} why the console or the tracker refused the last token */
 let tokenFault;
 /** @type {Answer<typeof import('./views.js')> | undefined} */
 let otherViews;
@@ -61,14 +61,16 @@ function signIn() {
   /** @param {Event & { target: HTMLFormElement }} event */
   function onsubmit(event) {
     event.preventDefault();
-    token.set(String(new FormData(event.target).get('token')).trim());
+    const text = String(new FormData(event.target).get('token')).trim();
+    tokenFault = faultOfToken(text);
+    if (tokenFault) return redraw();
+    token.set(text);
     location.reload();
   }
   return h('form.card.sign-in', { onsubmit }, h('h1', {}, 'Sign in'),
     note('This tracker wants a token or a client certificate. Its operators make tokens with qvtctl token new.'),
     !isSecureContext && h('p.notice.warn', {}, 'This connection has no TLS. Others on the network can read your token.'),
-    field('Token', h('input', { name: 'token', type: 'password', required: true, autofocus: true, autocomplete: 'off',
-      pattern: '\\s*qvt_\\w+\\s*', placeholder: 'qvt_…', title: 'A token looks like qvt_ID_SECRET.' })),
+    field('Token', h('input', { name: 'token', type: 'password', required: true, autofocus: true, autocomplete: 'off', placeholder: 'qvt_…' })),
     tokenFault && failure(tokenFault), h('button.primary', {}, 'Sign in'));
 }
 
@@ -137,6 +139,8 @@ function draw() {
 }
 
 addEventListener('resize', redraw);
+addEventListener('popstate', closeDialog);
+addEventListener('pagehide', closeDialog); // the browser may keep the page, and show it again
 addEventListener('hashchange', () => {
   scrollTo(0, 0);
   focusMain();

@@ -67,6 +67,25 @@ scenes({
     assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
   },
 
+  async 'an incomplete token gets plain words'({ start, open }) {
+    const admin = credential('ops', 'admin');
+    const file = `${temporaryFolder()}/credentials`;
+    writeFileSync(file, `${admin.line}\n`);
+    const page = await open(await start({ 'auth-file': file }), '?cluster=shop');
+    for (const [text, words] of [
+      [admin.token.slice(0, -1), 'This token is incomplete: it has 84 of 85 characters.'],
+      [admin.token.slice(4), 'This token is incomplete: it has 81 of 85 characters.'],
+      [`${admin.token.slice(0, 30)}…`, 'This token is incomplete: it has 31 of 85 characters.'],
+      [`token ${admin.token}`, 'This is not a token.'],
+    ]) {
+      await signIn(page, text);
+      await see(page.getByRole('alert'), words);
+    }
+
+    await signIn(page, ` ${admin.token} `);
+    await see(page.getByRole('banner'), 'ops');
+  },
+
   async 'a deployer gets the buttons that its patterns fit'({ start, open, allow }) {
     const [admin, deployer] = [credential('ops', 'admin'), credential('ci', 'deployer', "--silos 'orders.*'")];
     const file = `${temporaryFolder()}/credentials`;

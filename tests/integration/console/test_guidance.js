@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { scenes } from './browser.js';
+import { follow, press, scenes, see } from './browser.js';
 import { ROOT } from './tracker.js';
 
 const SCHEMAS = JSON.parse(readFileSync(join(ROOT, 'generated/openapi.json'), 'utf8')).components.schemas;
@@ -59,5 +59,35 @@ scenes({
     await page.reload();
     assert.equal(await changeOf('Zeros'), 'inherits: false, keep current: false, max load: 0, later key inner part: 7');
     await page.unrouteAll({ behavior: 'wait' });
+  },
+
+  async 'a conflict with another operator gets plain words'({ start, open, allow }) {
+    allow(/status of 409/);
+    const tracker = await start();
+    await tracker.register('one', { Order: '1.0.0' });
+    const page = await open(tracker, '#silo?id=one');
+    await press(page, 'Unregister one');
+    const dialog = page.getByRole('dialog');
+    await dialog.waitFor();
+    tracker.run('qvtctl silo cordon one');
+
+    await press(dialog, 'Unregister');
+    assert.match(await dialog.getByRole('alert').textContent(), /^Another operator.* has changed this in the meantime\. Close this dialog/);
+    assert.equal((await tracker.call('GET', 'silos/one')).silo.status, 'SILO_STATUS_ACTIVE');
+  },
+
+  async 'going back closes an open dialog'({ start, open }) {
+    const tracker = await start();
+    await tracker.register('one', { Order: '1.0.0' });
+    const page = await open(tracker, '#silos');
+    await follow(page.locator('tbody'), 'one');
+    await press(page, 'Cordon one');
+    await page.getByRole('dialog').waitFor();
+
+    await page.goBack();
+    await page.getByRole('dialog').waitFor({ state: 'hidden' });
+    await page.goForward();
+    await press(page, 'Stage one');
+    await see(page.getByRole('dialog'), 'qvtctl silo stage one');
   },
 });
