@@ -7,11 +7,13 @@
  * A verb other than GET or HEAD gets 405. /metrics is refused to callers who may not read every cluster. */
 #include "server/gateway/pages.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/minmax.h"
 #include "json/writer.h"
+#include "rpc/net/address.h"
 #include "rules/cluster_name.h"
 #include "rules/validate.h"
 #include "server/gateway/console.h"
@@ -203,18 +205,18 @@ static void serve_write_readiness(struct request *request)
 
 /* ---- /whoami ---- */
 
-/* Writes nothing while the port is not open. */
-static void write_port(struct json_writer *writer, const char *quoted, const char *address)
+/* Writes the two parts of "HOST:PORT" as members. Writes nothing while the port is not open. */
+static void write_address(struct json_writer *writer, const char *host_name, const char *port_name, const char *address)
 {
-    if (address == NULL) {
+    const char *colon = address != NULL ? strrchr(address, ':') : NULL;
+    if (colon == NULL) {
         return;
     }
 
-    const char *colon = strrchr(address, ':');
-    if (colon != NULL) {
-        json_writer_name(writer, quoted);
-        json_writer_string(writer, colon + 1);
-    }
+    char host[NET_ADDRESS_TEXT_MAX];
+    (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - address), address);
+    write_member(writer, host_name, host);
+    write_member(writer, port_name, colon + 1);
 }
 
 /* Writes a deployer's patterns, as the lines of its credential have them. The console shows only matching buttons. */
@@ -243,8 +245,8 @@ static void write_deploys(struct json_writer *writer, const struct credential *c
 }
 
 /* Tells callers their name, and their role in the `cluster` of the query. The answer has no `name` if the caller has
- * no credential, and no `role` if the caller may not read the cluster. An answer with a role also has the tracker's
- * ports. */
+ * no credential, and no `role` if the caller may not read the cluster. An answer with a role also has the hosts and
+ * ports on which the tracker listens. */
 static void serve_whoami(struct request *request)
 {
     const struct authorizer *authorizer = request->gateway->options.authorizer;
@@ -278,8 +280,8 @@ static void serve_whoami(struct request *request)
         if (role == ROLE_DEPLOYER) {
             write_deploys(&writer, authorizer_credential(authorizer, request->unary.caller), cluster);
         }
-        write_port(&writer, "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
-        write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
+        write_address(&writer, "\"grpcHost\"", "\"grpcPort\"", qvt_rpc_server_address(request->gateway->options.grpc));
+        write_address(&writer, "\"httpHost\"", "\"httpPort\"", gateway_address(request->gateway));
     }
     json_writer_end_object(&writer);
 
