@@ -1,7 +1,7 @@
 // What an operator can do with a build of a service: reject it, or let it skip its steps.
 import { h } from './dom.js';
-import { sentence } from './format.js';
 import { checkbox, field } from './parts.js';
+import { sentence } from './reach.js';
 
 /** @typedef {import('./builds.js').Service} Service */
 

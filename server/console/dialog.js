@@ -3,9 +3,10 @@ import { renewAnswers } from './answers.js';
 import { inCluster, Refusal, send } from './api.js';
 import { identity } from './cluster.js';
 import { h, redraw } from './dom.js';
-import { patternOf, sentence } from './format.js';
+import { patternOf } from './format.js';
 import { askHarms, harmsNotice, hasNewHarm } from './harms.js';
 import { command, failure, field, note } from './parts.js';
+import { advice, sentence } from './reach.js';
 
 const OUTCOME_MS = 6000;
 
@@ -120,7 +121,7 @@ async function sendWrite(state, write) {
   } catch (error) {
     state.error = error instanceof Refusal ? error.message
       : 'The tracker did not answer. It may have made the change, so look at the audit log before you try again.';
-    if (open !== state) tell({ title: `Failed: ${state.action.title}`, warnings: [state.error] });
+    if (open !== state) tell({ title: `Failed: ${state.action.title}`, warnings: [advice(state.error)] });
   }
   renewAnswers('change');
 }

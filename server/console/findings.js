@@ -2,6 +2,7 @@
 import { nounOf, openSuspicions, targetOf } from './cluster.js';
 import { findingKindOf } from './finding_kinds.js';
 import { count, firstFew, number, percent, worded } from './format.js';
+import { advice } from './reach.js';
 
 /** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
 export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
@@ -33,9 +34,12 @@ export const countsVotes = ({ votes, target, current } = {}) => votes !== undefi
 export const questionOf = ({ state, reason, decision }) => state === 'ROLLOUT_STATE_FROZEN' && !reason && decision?.votes?.question
   && ' This change may be meant. Resume to accept it for this release, or roll back.';
 
+/** If a rollout would cut off callers, the tracker has written its reason. An operator's reason stays as it is. @param {Rollout} rollout */
+export const reasonOf = ({ reason, cutsOffCallers }) => cutsOffCallers ? advice(reason) : reason;
+
 /** Why a rollout was stopped. @param {Rollout} rollout */
 export function decisionOf(rollout) {
-  if (rollout.reason) return `The reason is "${rollout.reason}".`;
+  if (rollout.reason) return `The reason is "${reasonOf(rollout)}".`;
   const kind = findingKindOf(rollout.decision?.verdict);
   if (!rollout.decision || !kind) return '';
   if (kind.byCrashes) return crashesOf(rollout);

@@ -17,9 +17,6 @@ export const worded = (rollout, text) => rollout?.proxied ? text.replace(/\b([Aa
 /** Such as `a1b2c3d (2.4.0)`. @param {string | undefined} name that of a build @param {string} [version] */
 export const withVersion = (name, version) => version ? `${name} (${version})` : name;
 
-/** Makes a sentence of the tracker's words. @param {string} text */
-export const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
-
 /** @param {string | number} value */
 export const number = (value = 0) => Number(value).toLocaleString('en');
 

@@ -1,6 +1,7 @@
 // Asks the tracker what harm a change would do, and shows its answer.
 import { inCluster, send } from './api.js';
 import { h } from './dom.js';
+import { advice } from './reach.js';
 
 const TIMEOUT_MS = 2000;
 
@@ -14,4 +15,4 @@ export const hasNewHarm = (harms, seen) => harms.some(harm => !seen.some(one => 
 
 /** The texts may begin with a name, so they keep their letter case. @param {Harm[]} harms */
 export const harmsNotice = harms => harms.length > 0 && h('div.notice.bad', { role: 'alert' },
-  h('strong', {}, 'After this change:'), harms.map(({ text }) => h('p', {}, `${text}.`)));
+  h('strong', {}, 'After this change:'), harms.map(({ text }) => h('p', {}, `${advice(text)}.`)));

@@ -1,9 +1,10 @@
 // The pieces that several views use.
 import { clusterName } from './api.js';
-import { identity, statesOf, versionsByType, wasRolledBack } from './cluster.js';
+import { statesOf, versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
 import { FINDING_KINDS } from './finding_kinds.js';
 import { number, shellWord, versionKey, words } from './format.js';
+import { advice, reachFlags } from './reach.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 
 const ROWS_AT_ONCE = 100;
@@ -73,7 +74,7 @@ export const options = values => values.map(value => h('option', { value, key: v
 /** @param {string} hint */
 export const search = hint => h('input', { type: 'search', 'aria-label': 'Search', placeholder: hint, ...boundTo('q') });
 /** @param {string} message */
-export const failure = message => h('p.notice.bad', { role: 'alert' }, message);
+export const failure = message => h('p.notice.bad', { role: 'alert' }, advice(message));
 
 /** The class with the colour of a version: rejected, current, or a shade of newer or older. @param {string} type @param {string} version */
 export function colourOf(type, version) {
@@ -143,20 +144,15 @@ export function whenAnswered({ value, error }, show) {
   return value ? show(value) : h('p.muted', { 'aria-busy': 'true' }, 'Loading…');
 }
 
-/** Nothing if a proxy stands between: then the gRPC address is not known. */
-function endpointFlags() {
-  const { grpcPort, httpPort } = identity().value ?? {};
-  const endpoint = `${location.hostname}:${grpcPort}`;
-  if (!grpcPort || location.port !== httpPort) return {};
-  return { endpoint, tls: location.protocol === 'https:' };
-}
+/** @param {NonNullable<Write['flags']>} flags */
+const flagWords = flags => Object.entries(flags).flatMap(([flag, value]) => {
+  if (!value) return [];
+  return typeof value === 'string' ? `--${flag}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}` : `--${flag}`;
+});
 
 /** A command of qvtctl, quoted for bash and zsh. @param {string} name @param {string[]} operands @param {Write['flags']} flags */
 export function command(name, operands = [], flags = {}) {
-  const given = Object.entries({ ...flags, ...endpointFlags(), cluster: clusterName !== 'default' && clusterName }).flatMap(([flag, value]) => {
-    if (!value) return [];
-    return typeof value === 'string' ? `--${flag}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}` : `--${flag}`;
-  });
+  const given = [...flagWords(flags), ...reachFlags(), ...flagWords({ cluster: clusterName !== 'default' && clusterName })];
   const quoted = operands.map(shellWord);
   const rest = operands.some(word => word.startsWith('-')) ? [...given, '--', ...quoted] : [...quoted, ...given];
   return commandBox(['qvtctl', name, ...rest].join(' '));

@@ -3,8 +3,9 @@ import { cancelDrain, cancelMove, cordon, drain, resumeExpiry, unregister } from
 import { isAlive, livingSilos, rollouts, serviceNamed, siloNamed, slotGroups, status, versionsByType } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { groupBy, number, sentence, words } from './format.js';
+import { groupBy, number, words } from './format.js';
 import { card, commandBox, note, row, serviceLink, siloLink, typeLink } from './parts.js';
+import { sentence, withReach } from './reach.js';
 import { rolloutActions } from './rollout_actions.js';
 import { parameter, setParameters, to } from './route.js';
 
@@ -78,7 +79,8 @@ function problemItem(problem, hasButtons) {
   const { kind, severity = '', subject, text = words(kind), command } = problem;
   const actions = actionsOf(problem);
   return h(`li.problem.${TONES[severity] ?? 'warn'}`, {},
-    h('div', { key: `${kind} ${subject}` }, h('p', {}, sentence(text)), row(linksOf(problem)), command && actions.length === 0 && commandBox(command)),
+    h('div', { key: `${kind} ${subject}` }, h('p', {}, sentence(text)), row(linksOf(problem)),
+      command && actions.length === 0 && commandBox(withReach(command))),
     hasButtons && buttons(actions));
 }
 

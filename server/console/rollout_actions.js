@@ -5,8 +5,9 @@ import { isLast, isOpen, lacksApproval, loadsOf, nameOf, nounOf, ownerOf, shareL
 import { h } from './dom.js';
 import { endpointsTable } from './endpoints.js';
 import { decisionOf, questionOf } from './findings.js';
-import { firstFew, percent, sentence, worded, words } from './format.js';
+import { firstFew, percent, worded, words } from './format.js';
 import { checkbox, whenAnswered } from './parts.js';
+import { sentence } from './reach.js';
 import { isHeavy, sharesTables } from './shares.js';
 
 /** @typedef {Message<'ControlRolloutResponse'>} Controlled */

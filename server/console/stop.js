@@ -3,8 +3,9 @@ import { ask } from './answers.js';
 import { inCluster, send } from './api.js';
 import { isDrained, siloNamed } from './cluster.js';
 import { h } from './dom.js';
-import { sentence, words } from './format.js';
+import { words } from './format.js';
 import { badge, callerList, table, toneOf, whenAnswered } from './parts.js';
+import { sentence } from './reach.js';
 
 /** @type {Record<string, string>} */
 const MEANINGS = {

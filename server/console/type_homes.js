@@ -5,6 +5,7 @@ import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { ago, count, duration, endpoint, number, words } from './format.js';
 import { badge, card, command, meter, note, row, siloLink, table, versionChip, whenAnswered } from './parts.js';
+import { advice } from './reach.js';
 import { to } from './route.js';
 
 /** @typedef {Message<'GetHomesResponse'>} Homes */
@@ -26,7 +27,7 @@ const part = (title, columns, rows) => rows.length > 0 && h('div.part', {}, h('h
 
 /** @param {Homes} homes */
 const obstacles = ({ waitsFor, blockedLinks }) => [
-  waitsFor && h('p.notice.warn', {}, `Slots wait: ${waitsFor}`),
+  waitsFor && h('p.notice.warn', {}, `Slots wait: ${advice(waitsFor)}`),
   part('Blocked links', ['Blocked from', 'To', 'Peer port', 'Why'], blockedLinks.map(({ fromSiloId, toSiloId, address, peerPort, failure }) => [
     silo(fromSiloId), silo(toSiloId), endpoint({ address, port: peerPort }),
     failure === 'MOVE_FAILURE_NO_PROGRESS' ? 'The target answers, but takes no actors.' : 'The target does not answer on this port.']))];

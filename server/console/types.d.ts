@@ -26,7 +26,10 @@ declare global {
     role?: 'proxy' | 'reader' | 'silo' | 'deployer' | 'admin',
     /** Of a deployer: the patterns of each line of its credential, with commas between them. */
     deploys?: { silos: string, types: string, services?: string }[],
+    /** Where the tracker listens. A host may be `0.0.0.0` or `[::]`. */
+    grpcHost?: string,
     grpcPort?: string,
+    httpHost?: string,
     httpPort?: string,
   }
 

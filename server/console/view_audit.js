@@ -3,7 +3,7 @@ import { ask } from './answers.js';
 import { inCluster, list } from './api.js';
 import { basisPointsOf, buildName, connection, isOpen, releaseName } from './cluster.js';
 import { h } from './dom.js';
-import { decisionOf } from './findings.js';
+import { decisionOf, reasonOf } from './findings.js';
 import { percent, time, words } from './format.js';
 import { badge, command, field, heading, search, table, whenAnswered } from './parts.js';
 import { policyText } from './policy_text.js';
@@ -27,7 +27,8 @@ export function inWords(entry) {
   const { rollout, drain } = entry.after ?? {};
   const what = words(entry.event).replace('drain changed', drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
   const isStop = what === 'rollout frozen' || what === 'rollout rolled back';
-  return { when: time(entry.time), who: entry.who ?? 'not named', what, why: entry.why ?? (rollout && isStop ? decisionOf(rollout) : ''),
+  const why = rollout?.reason && entry.why === rollout.reason ? reasonOf(rollout) : entry.why;
+  return { when: time(entry.time), who: entry.who ?? 'not named', what, why: why ?? (rollout && isStop ? decisionOf(rollout) : ''),
     change: [...new Set([describe(entry.before), describe(entry.after)])].filter(Boolean).join(' → ') };
 }
 

@@ -10,8 +10,9 @@ import { h } from './dom.js';
 import { endpointsOf, endpointsTable, unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
 import { countsVotes, decisionOf, failedWords, questionOf } from './findings.js';
-import { byName, count, number, percent, sentence, time, worded, words } from './format.js';
+import { byName, count, number, percent, time, worded, words } from './format.js';
 import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
+import { advice, sentence } from './reach.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
 import { cutsOffCallers, rolloutActions } from './rollout_actions.js';
 import { sideColours, trafficCard } from './rollout_charts.js';
@@ -70,7 +71,7 @@ const sharesCard = rollout => isLast(rollout) && loadsOf(rollout).length > 0
 /** @param {Rollout} rollout */
 function testersCard(rollout) {
   const { testerLink, testerHeader = '', noTestersReason } = (isOpen(rollout) && progressOf(rollout)) || {};
-  if (!testerLink) return noTestersReason && card('Testers', note(`There are no testers, because ${noTestersReason}.`));
+  if (!testerLink) return noTestersReason && card('Testers', note(`There are no testers, because ${advice(noTestersReason)}.`));
   return card('Testers', note('To try the new build, put this link behind the address of your site:'), commandBox(testerLink),
     note('A smoke test sends this header. Both end with the rollout.'), commandBox(testerHeader));
 }

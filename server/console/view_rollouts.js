@@ -7,9 +7,10 @@ import { h } from './dom.js';
 import { unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
 import { countsVotes, crashesOf, decisionOf, failedWords, questionOf, shareOf, suspicionsOf } from './findings.js';
-import { count, duration, firstFew, number, percent, sentence, stepsText, time, worded, words } from './format.js';
+import { count, duration, firstFew, number, percent, stepsText, time, worded, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
 import { problems } from './problems.js';
+import { advice, sentence } from './reach.js';
 import { badges, release, steps } from './release.js';
 import { rolloutActions } from './rollout_actions.js';
 import { to } from './route.js';
@@ -27,7 +28,7 @@ export const ifWorse = plan => plan.onBadVersion === 'BAD_VERSION_ACTION_ROLL_BA
 /** @param {Rollout} rollout an open one */
 export function waitText(rollout) {
   const { wait, waitsFor, stepLeft } = progressOf(rollout) ?? {};
-  return wait === 'ROLLOUT_WAIT_TIME' ? `time: the step has ${duration(stepLeft)} left` : waitsFor;
+  return wait === 'ROLLOUT_WAIT_TIME' ? `time: the step has ${duration(stepLeft)} left` : waitsFor && advice(waitsFor);
 }
 
 /** @param {Rollout} rollout an open one */
@@ -131,8 +132,8 @@ export function drainsView() {
     const now = byId.get(drain.siloId);
     return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
       actorsLeft(now ?? drain), time(drain.startedAt), duration(drain.timeout),
-      row(now?.waitsFor && !now.queuePosition ? `It waits for ${now.waitsFor}.` : phaseText(drain),
-        now?.queuePosition ? ` Place ${now.queuePosition} in the queue: ${now.waitsFor}` : undefined, buttons([cancelDrain(drain)]))];
+      row(now?.waitsFor && !now.queuePosition ? `It waits for ${advice(now.waitsFor)}.` : phaseText(drain),
+        now?.queuePosition ? ` Place ${now.queuePosition} in the queue: ${advice(now.waitsFor)}` : undefined, buttons([cancelDrain(drain)]))];
   });
   return [
     heading('Drains'),

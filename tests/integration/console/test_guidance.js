@@ -1,9 +1,11 @@
 // What the console tells an operator: the keys of a policy, the first steps, refusals, and commands that run as shown.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
 import { join } from 'node:path';
-import { follow, press, scenes, see } from './browser.js';
-import { ROOT } from './tracker.js';
+import { act, card, follow, press, scenes, see } from './browser.js';
+import { ROOT, shell } from './tracker.js';
 
 const SCHEMAS = JSON.parse(readFileSync(join(ROOT, 'generated/openapi.json'), 'utf8')).components.schemas;
 
@@ -35,6 +37,22 @@ const SHOWN = {
 
 /** No stored policy has `inherited`. The column "Of" has the name. A second policy proves `zeroKeys`. */
 const NOT_IN_SHOWN = /^(inherited\.|(actorType|service|modRevision|etag|rollout\.zeroKeys)$)/;
+
+/** The command with these words that stands between backticks in the element. */
+const commandIn = async (element, words) => new RegExp(`\`(qvtctl ${words} .*?)\``).exec(await element.filter({ hasText: words }).textContent())[1];
+
+/** Passes requests on to the tracker from another port. */
+async function startProxy(tracker) {
+  const server = createServer((incoming, answer) => {
+    const passed = request(new URL(incoming.url, tracker.url), { method: incoming.method, headers: incoming.headers },
+      response => response.pipe(answer.writeHead(response.statusCode, response.headers)));
+    passed.on('error', () => answer.destroy());
+    answer.on('close', () => passed.destroy());
+    incoming.pipe(passed);
+  }).listen(0, '127.0.0.1').unref();
+  await once(server, 'listening');
+  return { url: `http://127.0.0.1:${server.address().port}/` };
+}
 
 scenes({
   async 'the audit view shows every key of a policy'({ start, open }) {
@@ -89,5 +107,38 @@ scenes({
     await page.goForward();
     await press(page, 'Stage one');
     await see(page.getByRole('dialog'), 'qvtctl silo stage one');
+  },
+
+  async 'the commands in problems, warnings and waits run as shown'({ start, open }) {
+    const tracker = await start({ 'grpc-listen': '127.0.0.2:0' }); // the page has another host
+    const id = "-it's -- `x`";
+    for (const name of [id, 'other']) await tracker.register(name, { Order: '1.0.5' }, { cluster: 'shop' });
+    await tracker.call('PATCH', `clusters/shop/silos/${encodeURIComponent(id)}`, { silo: { scheduling: 'SCHEDULING_CORDONED' } });
+    const page = await open(tracker, '?cluster=shop');
+    shell(await card(page, 'Good to know').locator('code').textContent());
+    assert.equal((await tracker.call('GET', `clusters/shop/silos/${encodeURIComponent(id)}`)).silo.scheduling, 'SCHEDULING_SCHEDULABLE');
+
+    await tracker.call('GET', 'clusters/shop/actor-types/Order/compatible-silos?version=1.0.5&caller=till');
+    await tracker.register('new', { Order: '1.1.0' }, { cluster: 'shop' });
+    await tracker.call('PUT', 'clusters/shop/policy', { policy: { rollout: { onBadVersion: 'BAD_VERSION_ACTION_FREEZE' } } });
+    await follow(page, 'Rollouts');
+    await act(page, 'Start rollout', dialog => dialog.getByLabel('New version').fill('1.1.0'));
+    shell(await commandIn(page.locator('.outcome p'), 'policy update'));
+    assert.equal((await tracker.call('GET', 'clusters/shop/actor-types/Order/policy')).policy.mode, 'COMPATIBILITY_MODE_BACKWARD');
+
+    tracker.run("qvtctl rollout freeze Order --why 'see `qvtctl status`' --cluster shop");
+    await see(page.locator('dd'), 'the rollout is frozen: see `qvtctl status`;');
+    shell(await commandIn(page.locator('dd'), 'rollout rollback'));
+    assert.equal((await tracker.call('GET', 'clusters/shop/rollouts/1')).rollout.state, 'ROLLOUT_STATE_ROLLED_BACK');
+  },
+
+  async 'behind a proxy, a command takes its endpoint from the shell, or it does not run'({ start, open }) {
+    const tracker = await start();
+    await tracker.register('one', { Order: '1.0.0' });
+    const page = await open(await startProxy(tracker), '#types');
+    const command = await page.locator('code').textContent();
+    assert.match(command, /^qvtctl versions --endpoint /);
+    assert.match(tracker.run(command), /Order/);
+    assert.throws(() => shell(command), /QVT_ENDPOINTS: set it to the gRPC address/);
   },
 });
