@@ -62,3 +62,5 @@ export function filterTest() {
 /** Names the filters that a link has set, so that the operator can remove them. */
 export const filterNotes = () => givenFilters().map(({ name, text }) => text && row(note(`The list has only ${text}.`),
   h('button', { onclick: () => setParameters({ [name]: '' }) }, 'Remove this filter')));
+
+export const isNarrowed = () => isSearching() || givenFilters().length > 0;

@@ -2,6 +2,7 @@
 import { searchNames, servicesWith } from './builds.js';
 import { versions } from './cluster.js';
 import { h } from './dom.js';
+import { emptyList } from './empty.js';
 import { byName, number, words } from './format.js';
 import { askedFor, badge, callerList, command, heading, note, search, table, typeLink, versionChip, versionState } from './parts.js';
 import { to } from './route.js';
@@ -32,7 +33,8 @@ export function callersView() {
     heading('Who calls which version', search('Type, service, version or caller')),
     note('The versions that callers asked for in the last 10 minutes. A policy or a rollout may have sent them to another one. ',
       'A version is retirable when nobody has needed it for that long, and unknown until the tracker has counted for that long.'),
-    h('div.card', {}, table('Versions', ['Actor type', 'Version', 'State', 'Schedulable silos', 'Callers (finds)'], rows, 'No version matches.')),
+    rows.length > 0 ? h('div.card', {}, table('Versions', ['Actor type', 'Version', 'State', 'Schedulable silos', 'Callers (finds)'], rows))
+      : emptyList('version'),
     command('versions'),
   ];
 }

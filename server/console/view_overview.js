@@ -1,6 +1,7 @@
 // First what needs attention, then the open rollouts, the builds of each service, and the zones.
 import { connection, hasLeft, isOpen, livingSilos, rollouts, silos, statesOf, status, versionsByType, zoneOf } from './cluster.js';
 import { h } from './dom.js';
+import { emptyCluster } from './empty.js';
 import { byName, count, groupBy, number } from './format.js';
 import { bar, card, heading, note, toneOf } from './parts.js';
 import { needsAttention, problems, problemsCard } from './problems.js';
@@ -25,9 +26,7 @@ export function overview() {
     problemsCard('Needs attention', problems().filter(needsAttention), { isWholeKinds: true })
       || (connection.state === 'live' && !status().error && h('p.notice.good', {}, 'Nothing needs attention.')),
     open.length > 0 && card('Open rollouts', h('ul.bars', {}, open.map(rolloutSummary))),
-    silos().length === 0
-      ? card('No silo has registered yet', note('Start a silo with QVT_ENDPOINTS set to the gRPC address of this tracker. It appears here at once.'))
-      : [runningServices(), zonesCard()],
+    silos().length === 0 ? emptyCluster() : [runningServices(), zonesCard()],
     problemsCard('Good to know', problems().filter(problem => !needsAttention(problem)), { isWholeKinds: true }),
   ];
 }

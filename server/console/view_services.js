@@ -2,6 +2,7 @@
 import { searchNames, services, versionOf } from './builds.js';
 import { lastRolloutOfService, statesOf } from './cluster.js';
 import { h } from './dom.js';
+import { emptyList } from './empty.js';
 import { age, count, groupBy, number, percent, withVersion, worded } from './format.js';
 import { askLoads } from './loads.js';
 import { bar, command, heading, legend, note, row, search, serviceLink, toneOf, typeLink } from './parts.js';
@@ -86,7 +87,7 @@ export function servicesView() {
   return [
     heading('Services', search('Service, build, type or version')),
     found.length > 0 ? servicesCard(found, note(`And ${count(found.length - SERVICES_SHOWN, 'more service')}. Search to find one.`))
-      : h('div.card', {}, note('No service matches.')),
+      : emptyList('service'),
     command('services'),
   ];
 }

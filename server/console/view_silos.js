@@ -2,15 +2,16 @@
 import { buildsBySilo, searchNames, services, versionOf } from './builds.js';
 import { crashList, derived, edition, hasLeft, isAlive, isOpen, rollouts, serviceOf, silos, statesOf, zoneOf } from './cluster.js';
 import { h, redraw } from './dom.js';
+import { emptyList } from './empty.js';
 import { age, byName, count, endpoint, groupBy, number, time } from './format.js';
 import { askLoads } from './loads.js';
 import {
-  badge, card, chip, command, heading, legend, meter, note, options, search, serviceLink, siloBadges, siloLink, typeLink, versionChip,
+  badge, card, chip, command, heading, legend, meter, options, search, serviceLink, siloBadges, siloLink, typeLink, versionChip,
 } from './parts.js';
 import { hasOtherContract } from './problems.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 import { searchIn } from './search.js';
-import { filterNotes, filterTest } from './silo_filters.js';
+import { filterNotes, filterTest, isNarrowed } from './silo_filters.js';
 import { stopCheck } from './stop.js';
 
 /** @typedef {import('./builds.js').Service} Service */
@@ -185,6 +186,6 @@ export function silosView() {
       left > 0 && [' · ', h('a', { href: to('silos', { service: parameter('service'), state: 'left' }) }, `${number(left)} stopped in order`)]),
       mayAsk && h('button', { 'aria-expanded': String(asks), onclick: () => setParameters({ stop: asks ? '' : 'yes' }) }, 'May I stop these?'), legend()),
     asks && card(`May I stop ${count(ids.length, 'silo', 'silos together')}?`, stopCheck(ids), command('silo can-stop', ids)),
-    rows.length > 0 ? matrix(selection(), rows) : card('No silo matches', note('Search for less, or choose every service, zone and state.')),
+    rows.length > 0 ? matrix(selection(), rows) : emptyList('silo', isNarrowed()),
   ];
 }

@@ -4,6 +4,7 @@ import { inCluster, read } from './api.js';
 import { searchNames, services, servicesWith, versionOf } from './builds.js';
 import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
 import { h } from './dom.js';
+import { emptyList } from './empty.js';
 import { crashesOf } from './findings.js';
 import { byName, count, groupBy, HOUR_MS, isWithin, number, versionKey, words } from './format.js';
 import {
@@ -139,7 +140,8 @@ export function typesView() {
   const types = searchIn([...entriesByType().keys()], subjectOf).found.sort((a, b) => isServed(a) - isServed(b) || byName(a, b));
   return [
     heading('Actor types', search('Type, service or version')),
-    h('div.card', {}, table('Actor types', ['Actor type', 'Service', 'Versions', 'Silos', 'Callers'], types.map(summaryCells), 'No type matches.')),
+    types.length > 0 ? h('div.card', {}, table('Actor types', ['Actor type', 'Service', 'Versions', 'Silos', 'Callers'], types.map(summaryCells)))
+      : emptyList('type'),
     command('versions'),
   ];
 }

@@ -67,7 +67,7 @@ scenes({
     assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
   },
 
-  async 'an incomplete token gets plain words'({ start, open }) {
+  async 'an incomplete token gets plain words, and the whole one registers the first silo'({ start, open }) {
     const admin = credential('ops', 'admin');
     const file = `${temporaryFolder()}/credentials`;
     writeFileSync(file, `${admin.line}\n`);
@@ -83,7 +83,10 @@ scenes({
     }
 
     await signIn(page, ` ${admin.token} `);
-    await see(page.getByRole('banner'), 'ops');
+    const curl = await page.locator('code').textContent();
+    assert.ok(!curl.includes(admin.token), 'the page shows the token');
+    shell(curl, { QVT_TOKEN: admin.token });
+    await see(page, '1 living silo');
   },
 
   async 'a deployer gets the buttons that its patterns fit'({ start, open, allow }) {
@@ -108,7 +111,9 @@ scenes({
     const make = (name, more) => shell(`cd "$FOLDER" && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=${name} \
       -keyout ${name}.key -out ${name}.pem ${more}`, { FOLDER: folder });
     make('ca', '');
-    for (const name of ['tracker', 'laptop']) make(name, '-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE');
+    const signed = '-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE';
+    make('tracker', `${signed} -addext subjectAltName=IP:127.0.0.1`);
+    make('laptop', signed);
     writeFileSync(`${folder}/credentials`, 'ops admin clusters=* certificate=laptop\n');
     const tracker = await start({ 'auth-file': `${folder}/credentials`, 'tls-cert': `${folder}/tracker.pem`, 'tls-key': `${folder}/tracker.key`,
       'tls-client-auth': 'request', 'tls-client-ca': `${folder}/ca.pem` });
@@ -117,5 +122,11 @@ scenes({
       clientCertificates: [{ origin: new URL(tracker.url).origin, certPath: `${folder}/laptop.pem`, keyPath: `${folder}/laptop.key` }] });
     await see(page, 'Start canary');
     await see(page.getByRole('banner'), 'ops');
+
+    const files = { QVT_CLIENT_TLS_CERT: `${folder}/laptop.pem`, QVT_CLIENT_TLS_KEY: `${folder}/laptop.key` };
+    await follow(page, 'Types');
+    shell(await page.locator('code', { hasText: 'curl' }).textContent(), { ...files, CURL_CA_BUNDLE: `${folder}/ca.pem` });
+    const command = await page.locator('code', { hasText: 'qvtctl versions' }).textContent();
+    assert.match(shell(command, { ...files, QVT_CLIENT_TLS_CA: `${folder}/ca.pem` }), /OrderActor/);
   },
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
-import { act, card, follow, press, scenes, see } from './browser.js';
+import { act, card, follow, inspectOnPhone, press, scenes, see } from './browser.js';
 import { ROOT, shell } from './tracker.js';
 
 const SCHEMAS = JSON.parse(readFileSync(join(ROOT, 'generated/openapi.json'), 'utf8')).components.schemas;
@@ -77,6 +77,28 @@ scenes({
     await page.reload();
     assert.equal(await changeOf('Zeros'), 'inherits: false, keep current: false, max load: 0, later key inner part: 7');
     await page.unrouteAll({ behavior: 'wait' });
+  },
+
+  async 'an empty cluster shows the address and a curl command, and says "no match" only after a search'({ start, open }) {
+    const tracker = await start();
+    const page = await open(tracker, '?cluster=shop');
+    const empty = card(page, 'No silo has registered yet');
+    await see(empty, tracker.grpc);
+    await inspectOnPhone(page, 'empty');
+    for (const [view, noun] of [['Services', 'service'], ['Types', 'type'], ['Callers', 'version'], ['Silos', 'silo']]) {
+      await follow(page, view);
+      await see(page.locator('[aria-current=page]'), view);
+      await see(empty, tracker.grpc);
+      assert.doesNotMatch(await page.locator('main').textContent(), /match/);
+      await page.getByRole('searchbox').fill('x');
+      await see(page, `No ${noun} matches`);
+    }
+
+    await follow(page, 'Silos');
+    shell(await empty.locator('code').textContent());
+    await see(page.locator('.matrix'), 'orders-1');
+    tracker.run('qvtctl silo unregister orders-1 --cluster shop');
+    await see(page, 'This cluster has no silo to show now.');
   },
 
   async 'a conflict with another operator gets plain words'({ start, open, allow }) {
