@@ -151,3 +151,10 @@ export const searchNames = ({ name, record, types }) => !record && types.include
 /** The build of each living silo. */
 export const buildsBySilo = derived(
   () => new Map(services().flatMap(service => service.builds).flatMap(build => build.silos.map(silo => [silo, build]))), services);
+
+/** The name of the silo's build in its service, also if the silo is dead. Without a service, this is its build id. @param {Silo} silo */
+export function buildNameOf(silo) {
+  const record = serviceOf(silo);
+  const builds = record && services().find(service => service.record === record)?.builds;
+  return builds?.find(build => build.key === buildKeyOf(silo))?.name ?? silo.buildId;
+}

@@ -14,6 +14,9 @@ const WEB_WORDS = { 'actor type': 'type', 'Actor type': 'Type', actor: 'user', A
 /** Behind a proxy, texts say users and requests. @param {Rollout | undefined} rollout @param {string} text without names, which must not change */
 export const worded = (rollout, text) => rollout?.proxied ? text.replace(/\b([Aa]ctor( type)?|[Cc]all)(?=s?\b)/g, word => WEB_WORDS[word]) : text;
 
+/** Whether the name of a build ends with digits of its key, as `latest@3fa9c1` does. @param {string} name */
+export const endsWithKey = name => /@[\da-f]{6,16}$/.test(name);
+
 /** Such as `a1b2c3d (2.4.0)`. @param {string | undefined} name that of a build @param {string} [version] */
 export const withVersion = (name, version) => version ? `${name} (${version})` : name;
 

@@ -3,7 +3,7 @@ import { clusterName } from './api.js';
 import { statesOf, versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
 import { FINDING_KINDS } from './finding_kinds.js';
-import { number, shellWord, versionKey, words } from './format.js';
+import { endsWithKey, number, shellWord, versionKey, words } from './format.js';
 import { advice, reachFlags } from './reach.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 
@@ -90,8 +90,9 @@ export function colourOf(type, version) {
 /** The class with the colour of a build. @param {string} standing */
 export const standingColour = standing => ({ target: 'newer0', untried: 'newer2', proven: 'older0' })[standing] ?? standing;
 
-/** The name of a build or a version. @param {string} colour @param {string} name */
-export const chip = (colour, name = '') => h(`span.version.${colour}`, { title: name.length > CHIP_LETTERS && name }, name);
+/** The name of a build or a version. If only its end tells it from another one, it is not cut off. @param {string} colour @param {string} name */
+export const chip = (colour, name = '') => h(`span.version.${colour}${endsWithKey(name) ? '.whole' : ''}`,
+  { title: name.length > CHIP_LETTERS && name }, name);
 
 /** Stands beside the chip of a build, because a chip cuts a long name off. @param {string} [version] */
 export const versionNote = version => version && h('span.muted', {}, ` (${version})`);

@@ -1,7 +1,7 @@
 // One silo: what is wrong with it, whether it may stop, and what it serves.
 import { siloActions } from './actions.js';
 import { askFor } from './answers.js';
-import { buildsBySilo } from './builds.js';
+import { buildNameOf, buildsBySilo } from './builds.js';
 import { drainOf, hasLeft, isAlive, serviceOf, siloNamed } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
@@ -32,7 +32,7 @@ function details(silo) {
   const build = service ? buildsBySilo().get(silo) : undefined;
   return facts({
     Service: service && serviceLink(service),
-    Build: build ? row(chip(build.colour, build.name), build.standing && badge(build.standing)) : silo.buildId,
+    Build: build ? row(chip(build.colour, build.name), build.standing && badge(build.standing)) : buildNameOf(silo),
     Address: endpoint(silo), 'Same address as': sharesAddressWith && siloLink(sharesAddressWith),
     Region: silo.regionId, Zone: silo.zoneId,
     Registered: time(silo.registeredAt), 'Last heartbeat': ago(lastHeartbeat), [hasLeft(silo) ? 'Left' : 'Dead since']: time(silo.deadSince),
@@ -56,7 +56,7 @@ export function siloView() {
       isAlive(silo) && card('May I stop this silo?', stopCheck([silo.siloId]), command('silo can-stop', [silo.siloId]))),
     card('Actor types', table('Actor types', ['Type', 'Version', 'Contract fingerprint', 'Build', 'State schema'],
       Object.entries(silo.actorTypeVersions).map(([type, { version, contractFingerprint, buildId, stateSchema: schema }]) => [
-        typeLink(type), versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId ?? silo.buildId,
+        typeLink(type), versionChip(type, version), h('code', {}, fingerprint(contractFingerprint)), buildId ?? buildNameOf(silo),
         schema && `reads ${schema.readsMin ?? 0} to ${schema.readsMax ?? 0}, writes ${schema.writes ?? 0}`]), 'It has registered no versions.')),
   ];
 }

@@ -1,9 +1,9 @@
 // The matrix of silos and actor types: one table for each service, in one box that scrolls. Only the cells in sight are in the document.
-import { buildsBySilo, searchNames, services, versionOf } from './builds.js';
-import { crashList, derived, edition, hasLeft, isAlive, isOpen, rollouts, serviceOf, silos, statesOf, zoneOf } from './cluster.js';
+import { buildNameOf, buildsBySilo, searchNames, services, versionOf } from './builds.js';
+import { crashList, derived, edition, hasLeft, isAlive, isOpen, rollouts, silos, statesOf, zoneOf } from './cluster.js';
 import { h, redraw } from './dom.js';
 import { emptyList } from './empty.js';
-import { age, byName, count, endpoint, groupBy, number, time } from './format.js';
+import { age, byName, count, endpoint, endsWithKey, groupBy, number, time } from './format.js';
 import { askLoads } from './loads.js';
 import {
   badge, card, chip, command, heading, legend, meter, options, search, serviceLink, siloBadges, siloLink, typeLink, versionChip,
@@ -37,7 +37,7 @@ const crashedIds = derived(() => new Set(rollouts().filter(isOpen).flatMap(crash
 /** @param {{ silo: Silo, service: Service }} member @returns {import('./search.js').Subject} */
 const subjectOf = ({ silo, service }) => ({
   types: Object.entries(silo.actorTypeVersions).map(([type, { version }]) => ({ type, version })),
-  names: searchNames(service),
+  names: [...searchNames(service), ...[buildNameOf(silo) ?? ''].filter(endsWithKey)], // a plain name may be the version of one type only
   versions: [silo.buildId ?? ''],
   text: [silo.siloId, zoneOf(silo), endpoint(silo), silo.buildId, ...statesOf(silo), ...Object.entries(silo.labels).map(label => label.join('='))].join(' '),
 });
@@ -72,7 +72,7 @@ const isPhone = () => innerWidth < PHONE_PX;
 /** Without an id or a service, the versions tell the build. A phone has no room for them. @param {Silo[]} rows @returns {Detail[]} */
 function buildColumn(rows) {
   /** @param {Silo} silo */
-  const nameOf = silo => (isPhone() || serviceOf(silo) ? buildsBySilo().get(silo)?.name : undefined) ?? silo.buildId ?? '';
+  const nameOf = silo => (isPhone() ? buildsBySilo().get(silo)?.name : undefined) ?? buildNameOf(silo) ?? '';
   /** @param {Silo} silo */
   const cell = silo => nameOf(silo) && chip(buildsBySilo().get(silo)?.colour ?? 'plain', nameOf(silo));
   return isPhone() || rows.some(nameOf) ? [{ name: 'Build', px: Math.min(16 + widthFor(rows.map(nameOf)), 0.45 * innerWidth), cell }] : [];

@@ -1,6 +1,6 @@
 qvt_script_test(console_sources COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/check.sh" LABELS integration computing)
 
-foreach(name IN ITEMS views rollout services types actions harms access selection guidance)
+foreach(name IN ITEMS views rollout services types actions harms access selection guidance namesakes)
     qvt_script_test(integration_console_${name}
         COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.js"
         LABELS integration)
