@@ -77,7 +77,7 @@ function fields(form, steps, compares) {
     h('div', {}, checkbox('wholeBuild', 'Whole build: take along each type that the new silos change'),
       checkbox('replace', 'Replace the open rollout of these types'),
       checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
-      checkbox('back', 'Roll back a bad version, instead of freezing the rollout'),
+      checkbox('back', 'Roll back a bad version, even if the policy says to freeze the rollout'),
       checkbox('oneWay', 'Start even if the old version cannot read the new states')),
   ];
 }

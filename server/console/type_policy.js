@@ -35,7 +35,7 @@ const sets = (policy, field) => policy?.[field] !== undefined || (field === 'mod
 /** @type {{ key: string, label: string, text: (rollout: Message<'RolloutPolicy'>) => Content, builtIn: string, ofService?: string }[]} */
 const ROLLOUT_KEYS = [
   { key: 'steps', label: 'Automatic rollout', text: ({ steps }) => stepsText(steps), builtIn: 'none', ofService: '5%, 25%, 50%, 100%, each for 2 min' },
-  { key: 'onBadVersion', label: 'On a bad version', text: ({ onBadVersion }) => words(onBadVersion), builtIn: 'freeze', ofService: 'roll back' },
+  { key: 'onBadVersion', label: 'On a bad version', text: ({ onBadVersion }) => words(onBadVersion), builtIn: 'roll back' },
   { key: 'requireComparison', label: 'Require a comparison', text: ({ requireComparison }) => requireComparison && 'yes', builtIn: 'no' },
   { key: 'keepCurrent', label: 'Keep current silos', text: ({ keepCurrent }) => keepCurrent && 'yes', builtIn: 'no' },
   { key: 'maxLoad', label: 'Max load', text: ({ maxLoad }) => maxLoad?.toString(), builtIn: '2' },

@@ -107,7 +107,7 @@ scenes({
     const tracker = await start();
     const build = minor => Object.fromEntries(Array.from({ length: 200 }, (_, n) => [n > 0 ? `Type${n}` : 'OrderActor', `${n === 7 ? 7 : 1}.${minor}.0`]));
     const steps = [{ basisPoints: 1000, approval: true }, { basisPoints: 10000, time: '3600s' }];
-    await tracker.call('PUT', 'policy', { policy: { rollout: { steps } } });
+    await tracker.call('PUT', 'policy', { policy: { rollout: { steps, onBadVersion: 'BAD_VERSION_ACTION_FREEZE' } } });
     await tracker.register('old', build(0));
     await tracker.register('new', build(1));
     const page = await open(tracker);

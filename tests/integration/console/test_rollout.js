@@ -67,7 +67,7 @@ scenes({
     for (const id of ['old-1', 'old-2']) await tracker.register(id, build('1.0.0'));
     for (const id of ['new-1', 'new-2']) await tracker.register(id, build('2.0.0'));
     await tracker.call('POST', 'rollouts', { rollout: { targetVersion: '2.0.0', actorTypes: [{ actorType: 'Cart' }, { actorType: TEXT }],
-      steps: [{ basisPoints: 2000, time: '3600s' }, { basisPoints: 10000 }] } });
+      steps: [{ basisPoints: 2000, time: '3600s' }, { basisPoints: 10000 }], onBadVersion: 'BAD_VERSION_ACTION_FREEZE' } });
     const report = async () => {
       await tracker.heartbeat('old-1', { calls: [calls('Cart', '1.0.0', 300), calls(TEXT, '1.0.0', 300)] });
       await tracker.heartbeat('new-1', { calls: [calls('Cart', '2.0.0', 100), calls(TEXT, '2.0.0', 70, 30)] });

@@ -71,6 +71,7 @@ scenes({
     assert.match(await page.locator('.side.newer0 li').first().textContent(), /^orders-8crashed 1 time/);
     await see(row(page, /^Mode minor/), "the cluster's default");
     await see(row(page, 'Least eligible silos 0'), "the type's policy");
+    await see(row(page, 'On a bad version roll back'), 'built in');
     await see(row(page, 'Selector all'), 'built in');
     await until(() => report().then(() => page.getByRole('img', { name: /^Calls per second, at most: 2.0.0 [\d.]+, 2.1.0 / }).isVisible()));
     await inspect(page, 'type');

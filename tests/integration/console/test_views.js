@@ -46,7 +46,7 @@ scenes({
   async 'a rollout shows its grown share, a stall, a suspicion and crashes'({ start, open }) {
     const tracker = await start({ 'stalled-after': '1s' });
     await tracker.fillShop();
-    tracker.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%:1s,50%:1h,100%');
+    tracker.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%:1s,50%:1h,100% --on-bad-version freeze');
     const page = await open(tracker);
     await see(page, 'Rollout 1 of "OrderActor" to version 2.1.0 is stalled');
     await follow(page, 'Rollouts');

@@ -102,6 +102,7 @@ export class Tracker {
 
   /** Starts a rollout in the shop, and reports failed calls until the tracker freezes it. */
   async freezeRollout() {
+    this.run('qvtctl policy set OrderActor --on-bad-version freeze');
     this.run('qvtctl rollout start OrderActor 2.1.0 --steps 5%,25%,50%,100% --step-time 1h --why "faster checkout" && qvtctl rollout advance OrderActor');
     await until(async () => {
       await this.heartbeat('orders-1', { calls: [{ actorType: 'OrderActor', version: '2.0.0', ok: 995, failed: 5 }] });
