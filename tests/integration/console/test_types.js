@@ -80,7 +80,7 @@ scenes({
     await see(row(page, /^Mode range/), "the type's policy");
     await see(row(page, 'Least eligible silos 3'), "the cluster's default");
     await seeNo(page, 'gets no silo');
-    tracker.run('qvtctl policy set --keep-current --tolerate-failures 3% && qvtctl policy set OrderActor --keep-current=false');
+    tracker.run('qvtctl policy set --mode major --keep-current --tolerate-failures 3% && qvtctl policy set OrderActor --keep-current=false');
     await see(row(page, 'Keep current silos no'), "the type's policy");
     await see(row(page, 'Tolerate failures 3%'), "the cluster's default");
     await see(row(page, 'Max load 2'), 'built in');
