@@ -12,7 +12,6 @@
 #include "base/trim.h"
 #include "base/utf8.h"
 #include "rules/address.h"
-#include "rules/rollouts/build_name.h"
 #include "rules/semver.h"
 
 #define ACTOR_TYPE_MAX 65536u /* --max-actor-type-bytes allows no more */
@@ -67,11 +66,6 @@ qvt_status validate_silo_id(qvt_slice silo_id, const char *field, qvt_error *err
 qvt_status validate_service(qvt_slice service, const char *field, qvt_error *error)
 {
     return validate_name(service, "the name of a service", field, error);
-}
-
-qvt_status validate_build_name(qvt_slice name, const char *field, qvt_error *error)
-{
-    return validate_build_id(build_name_without_key(name), field, error);
 }
 
 qvt_status validate_build_id(qvt_slice build_id, const char *field, qvt_error *error)

@@ -35,11 +35,10 @@ QVT_MUST_CHECK qvt_status validate_service(qvt_slice service, const char *field,
  * doubt->message is the warning. */
 bool validate_doubts_service(qvt_slice service, qvt_error *doubt);
 
+enum { BUILD_ID_MAX = 256 };
+
 /* The build id of a silo with a service: at most 256 bytes of printable UTF-8. It may be empty. */
 QVT_MUST_CHECK qvt_status validate_build_id(qvt_slice build_id, const char *field, qvt_error *error);
-
-/* The same for a name that means a build. The digits of a key at its end do not count for its length. */
-QVT_MUST_CHECK qvt_status validate_build_name(qvt_slice name, const char *field, qvt_error *error);
 
 /* Inline, because libqvt calls it in each find for an actor. */
 static inline bool actor_id_is_valid(qvt_slice actor_id)

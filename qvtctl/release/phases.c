@@ -33,7 +33,7 @@ static enum outcome prepare_release(struct release *release)
 
     qvt_error error;
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
-        validate_build_name(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
+        validate_build_id(build_name_without_key(qvt_slice_text(release->build)), "BUILD", &error) != QVT_OK) {
         return failure_add(release->failure, OUTCOME_BAD_USAGE, "%s (field %s)", error.message, error.field);
     }
 
@@ -330,11 +330,12 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
     release_end_line(release);
     abandon_explain_rollback(release, outcome);
 
-    if (release->session != NULL) {
-        session_close(release->session);
-    }
+    /* The advice reads the last poll, which lives in the session. */
     if (outcome != OUTCOME_OK) {
         report_failure(release, outcome);
+    }
+    if (release->session != NULL) {
+        session_close(release->session);
     }
     return outcome_to_exit_code(outcome);
 }

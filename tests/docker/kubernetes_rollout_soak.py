@@ -365,7 +365,8 @@ class Release(LongCase):
             self.set_steps(QUICK)
         self.replicas = 3
         self.expect_green(NEW)
-        self.shell(f"qvtctl rollout rollback orders\n{RELEASE}", 21)
+        bad = re.search('"targetBuild":{"buildId":"(.*?)"', self.shell("qvtctl rollout status orders -o json"))[1]
+        self.shell(f"qvtctl rollout rollback orders --version {bad}\n{RELEASE}", 21)
         self.assertEqual(len(self.kubelet.find(*OLD_READY)), self.replicas)
         self.expect_all(OLD)
 

@@ -21,12 +21,16 @@ void build_name_with_key(char out[BUILD_NAME_SIZE], qvt_slice plain, uint64_t ke
 
 qvt_slice build_name_without_key(qvt_slice name)
 {
+    if (name.len == 0 || memchr(name.data, KEY_MARK, name.len) == NULL) {
+        return name;
+    }
+
     size_t digits = 0;
-    while (digits < name.len && isxdigit(name.data[name.len - digits - 1])) {
+    while (isxdigit(name.data[name.len - digits - 1])) {
         digits++;
     }
 
-    const bool has_mark = digits < name.len && name.data[name.len - digits - 1] == KEY_MARK;
+    const bool has_mark = name.data[name.len - digits - 1] == KEY_MARK;
     if (!has_mark || digits < BUILD_KEY_DIGITS_MIN || digits > BUILD_KEY_DIGITS_MAX) {
         return name;
     }

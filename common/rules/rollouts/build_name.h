@@ -7,12 +7,12 @@
 #include <stdint.h>
 
 #include "qvt/slice.h"
+#include "rules/validate.h"
 
 /* Joins the build id of an option and that of QVT_BUILD. */
 #define BUILD_ID_SEPARATOR '+'
 
 enum {
-    BUILD_ID_MAX = 256,
     BUILD_KEY_DIGITS_MIN = 6,
     BUILD_KEY_DIGITS_MAX = 16,
     BUILD_NAME_SIZE = BUILD_ID_MAX + 1 + BUILD_KEY_DIGITS_MAX + 1,

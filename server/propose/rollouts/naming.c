@@ -1,6 +1,7 @@
 #include "server/propose/rollouts/naming.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/shell_word.h"
 #include "base/utf8.h"
@@ -142,11 +143,17 @@ qvt_status naming_check_rejection(const struct lineup_edit *service,
     return refuse_ambiguous(service, name, format_command(&command, service->draft, advice, repeated));
 }
 
+/* The request's condition is met already. But one such as "*" fits every rollout. */
+static bool has_etag(const control_request *request, const rollout_message *rollout)
+{
+    return strstr(request->if_match, rollout->etag) != NULL;
+}
+
 /* An etag names the rollout, so the name beside it cannot mean another build. */
 static qvt_status check_name_is_own(const struct rollout_draft *edit, const control_request *request)
 {
     const service_message *record = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
-    if (record == NULL || request->if_match[0] != '\0') {
+    if (record == NULL || has_etag(request, edit->rollout)) {
         return QVT_OK;
     }
 
@@ -166,18 +173,18 @@ static qvt_status check_name_is_own(const struct rollout_draft *edit, const cont
 
 /* ---- a command without a name ---- */
 
-/* The operator may have tested the target of the replaced rollout. */
-static qvt_status check_step(const struct rollout_draft *edit, const control_request *request,
-                             struct rollout_words words)
+qvt_status naming_check_step(const struct rollout_draft *edit, const control_request *request,
+                             const rollout_type_message *type)
 {
     const rollout_message *replaced = mirror_next_replaced(edit->draft->batch->mirror, edit->rollout->number, NULL);
-    if (replaced == NULL || request->if_match[0] != '\0') {
+    if (replaced == NULL || has_etag(request, edit->rollout)) {
         return QVT_OK;
     }
     if (request->version[0] != '\0') {
         return check_name_is_own(edit, request);
     }
 
+    const struct rollout_words words = rollout_words(edit->rollout, type);
     struct advice_text command;
     return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "BUILD_NOT_NAMED",
                          "the rollout of %s %s has replaced that of %s, so name the %s that you mean. If that is the "
@@ -187,11 +194,12 @@ static qvt_status check_step(const struct rollout_draft *edit, const control_req
                          format_control(&command, edit->draft, request, qvt_slice_text(words.target)));
 }
 
-/* The failure step of a job may mean a later release that has begun no rollout. But if proven silos could take the
- * actors, the rollback may be an emergency, and must not wait for a name. */
-static qvt_status check_rollback_of_completed(const struct rollout_draft *edit, const control_request *request,
-                                              struct rollout_words words)
+qvt_status naming_check_rollback(const struct rollout_draft *edit, const control_request *request,
+                                 const rollout_type_message *type)
 {
+    if ((int)edit->rollout->state != ROLLOUT_STATE_COMPLETED) {
+        return QVT_OK;
+    }
     if (request->version[0] != '\0') {
         return check_name_is_own(edit, request);
     }
@@ -199,26 +207,11 @@ static qvt_status check_rollback_of_completed(const struct rollout_draft *edit, 
         return QVT_OK;
     }
 
+    const struct rollout_words words = rollout_words(edit->rollout, type);
     struct advice_text command;
     return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "BUILD_NOT_NAMED",
-                         "the last rollout is complete, and no other proven %s has a silo, so a rollback would move "
-                         "nobody. It would reject the proven %s %s. If you mean that, run %s",
+                         "the last rollout is complete, and no other proven %s has a silo that could take the actors. "
+                         "A rollback would reject the proven %s %s. If you mean that, run %s",
                          words.noun, words.noun, UTF8_SHORT_TEXT(words.target),
                          format_control(&command, edit->draft, request, qvt_slice_text(words.target)));
-}
-
-qvt_status naming_check_control(const struct rollout_draft *edit, const control_request *request,
-                                const rollout_type_message *type)
-{
-    const int action = rollout_real_action((int)request->action);
-    const enum proto_rollout_state state = (enum proto_rollout_state)edit->rollout->state;
-    const struct rollout_words words = rollout_words(edit->rollout, type);
-
-    if (rollout_is_open(state) && (action == ROLLOUT_ACTION_APPROVE || action == ROLLOUT_ACTION_ADVANCE)) {
-        return check_step(edit, request, words);
-    }
-    if (state == ROLLOUT_STATE_COMPLETED && action == ROLLOUT_ACTION_ROLL_BACK) {
-        return check_rollback_of_completed(edit, request, words);
-    }
-    return QVT_OK;
 }

@@ -43,7 +43,7 @@ class UnderLoad(Reader):
         self.follow(section(PAGE, "3. Release 1.1"))
         self.await_calls_of("1.1.0")
 
-        self.succeed("qvtctl rollout rollback orders && release 1.0.0")
+        self.succeed("qvtctl rollout rollback orders --version 1.1.0 && release 1.0.0")
         self.await_calls_of("1.0.0")
 
         self.succeed("kill -9 %1; wait %1; qvtd --store memory 2>build/qvtd.log &")

@@ -135,7 +135,7 @@ class Tracker(TestersCase):
         self.join("next")
         tokens.append(self.token())
         for _ in range(3):
-            self.ctl("rollout", "advance", "Order")
+            self.ctl("rollout", "advance", "Order", "--version=next")
         written += self.ctl("audit", "-o", "json") + self.server.curl("GET", "/v1/rollouts").body + self.server.log()
         self.assertEqual(3, len({token for token in tokens if token not in written}))
 

@@ -22,7 +22,8 @@ class Others(TwoServices):
     def test_a_rollback_warns_of_a_missing_version_and_the_working_build_stays(self):
         self.release_in_order_under_strict()
         for flags in (["--dry-run"], []):
-            self.assertRegex(self.qvtctl("rollout", "rollback", "front", *flags), f"warning: .*{MISSING_ORDERS}")
+            self.assertRegex(self.qvtctl("rollout", "rollback", "front", "--version=1.1.0", *flags),
+                             f"warning: .*{MISSING_ORDERS}")
         self.release("front", "1.0.0", code=REFUSED)
         self.assert_running("front-1.1.0")
 
@@ -76,7 +77,7 @@ class Others(TwoServices):
 
         self.qvtctl("policy", "set", "Front", "--mode", "minor")
         billing = self.start_caller("billing", "Front", "2.1.0")
-        self.qvtctl("rollout", "rollback", "front")
+        self.qvtctl("rollout", "rollback", "front", "--version=2.1.0")
         self.start_build("front", "2.0.0")
         until(lambda: self.get("actor-types/front/rollout")["rollout"]["targetVersion"] == "2.0.0", what="the repeated rollout")
 

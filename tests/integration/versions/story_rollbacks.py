@@ -14,8 +14,8 @@ class GoingBack(Story):
         self.billing = self.start_caller("billing", "Order", "1.1.0")
 
     def roll_back(self):
-        self.assertIn("billing", self.qvtctl("rollout", "rollback", "orders", "--dry-run"))
-        self.assertIn("billing", self.qvtctl("rollout", "rollback", "orders"))
+        self.assertIn("billing", self.qvtctl("rollout", "rollback", "orders", "--version=1.1.0", "--dry-run"))
+        self.assertIn("billing", self.qvtctl("rollout", "rollback", "orders", "--version=1.1.0"))
 
     def roll_back_and_clean_up(self, mode):
         self.move_on(mode, "--keep")
