@@ -60,3 +60,23 @@ bool typos_is_nearer(const char *typed, const char *name, size_t *fewest)
     *fewest = typos;
     return true;
 }
+
+/* Returns how many letters it has written. */
+static size_t copy_without_underscores(char out[LETTERS_MAX], qvt_slice text)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < text.len && len < LETTERS_MAX; i++) {
+        if (text.data[i] != '_') {
+            out[len++] = (char)text.data[i];
+        }
+    }
+    return len;
+}
+
+bool typos_is_near_miss(qvt_slice typed, const char *variable)
+{
+    char a[LETTERS_MAX], b[LETTERS_MAX];
+    const size_t a_len = copy_without_underscores(a, typed);
+    const size_t b_len = copy_without_underscores(b, qvt_slice_text(variable));
+    return distance(a, a_len, b, b_len) <= 1;
+}

@@ -18,6 +18,8 @@
 #include "base/minmax.h"
 #include "base/secrets.h"
 #include "base/trim.h"
+#include "base/typos.h"
+#include "base/utf8.h"
 #include "server/app/flag_table.h"
 #include "server/app/text_file.h"
 
@@ -237,13 +239,18 @@ static bool is_blank(const char *text)
 
 /* An empty variable counts as not set, because Compose passes one for each variable that its user left out. An empty
  * QVT_AUTH_FILE is refused, because its user would believe that the tracker is protected. */
+static bool counts_as_set(const struct flag *flag, const char *text)
+{
+    return !is_blank(text) || *flag_advice(flag) != '\0';
+}
+
 static qvt_status read_environment(struct settings *settings, char *(*environment)(const char *), qvt_error *error)
 {
     for (size_t i = 0; i < flag_count; i++) {
         char name[FLAG_NAME_MAX];
         flag_variable(&flag_table[i], name);
         const char *text = environment(name);
-        if (text != NULL && (!is_blank(text) || *flag_advice(&flag_table[i]) != '\0')) {
+        if (text != NULL && counts_as_set(&flag_table[i], text)) {
             QVT_TRY(read_value(&flag_table[i], name, text, settings, error));
         }
     }
@@ -263,12 +270,58 @@ static bool is_known(qvt_slice name)
     return environment_is_variable(name);
 }
 
+static qvt_slice name_of(const char *assignment)
+{
+    return qvt_slice_make(assignment, strcspn(assignment, "="));
+}
+
+static bool is_unknown(const char *assignment)
+{
+    return !is_known(name_of(assignment)) && !environment_is_service_link(assignment);
+}
+
+/* Whether the flag is about authentication, TLS or the store. The file of --config may have all of these. */
+static bool protects_tracker(const struct flag *flag)
+{
+    static const char *const subjects[] = {"auth", "tls", "store", "redis", "config"};
+    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++) {
+        if (strstr(flag->name, subjects[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static qvt_status check_variable(const char *assignment, qvt_error *error)
+{
+    const qvt_slice name = name_of(assignment);
+    const char *value = assignment[name.len] == '=' ? &assignment[name.len + 1] : "";
+    for (const struct flag *flag = flag_table; flag < flag_table + flag_count; flag++) {
+        char meant[FLAG_NAME_MAX];
+        flag_variable(flag, meant);
+        if (protects_tracker(flag) && typos_is_near_miss(name, meant) && counts_as_set(flag, value) &&
+            is_unknown(assignment)) {
+            return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                                 "the variable %s is unknown, and looks like %s: rename it to that, or unset it",
+                                 UTF8_SHORT(name), meant);
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status flags_check_variables(qvt_error *error)
+{
+    for (char **assignment = environ; *assignment != NULL; assignment++) {
+        QVT_TRY(check_variable(*assignment, error));
+    }
+    return QVT_OK;
+}
+
 void flags_warn(const struct log *log)
 {
-    for (char **environment = environ; *environment != NULL; environment++) {
-        qvt_slice name = qvt_slice_make(*environment, strcspn(*environment, "="));
-        if (qvt_slice_starts_with(name, qvt_slice_text("QVT_")) && !is_known(name) &&
-            !environment_is_service_link(*environment)) {
+    for (char **assignment = environ; *assignment != NULL; assignment++) {
+        const qvt_slice name = name_of(*assignment);
+        if (qvt_slice_starts_with(name, qvt_slice_text("QVT_")) && is_unknown(*assignment)) {
             log_write(log, LOG_WARN, "unknown variable is ignored", log_slice("name", name));
         }
     }

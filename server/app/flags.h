@@ -23,6 +23,10 @@ QVT_MUST_CHECK qvt_status flags_parse(struct settings *settings, int argc, char 
  * that come up when qvtd uses the settings. */
 void flags_locate_error(const struct settings *settings, qvt_error *error);
 
+/* INVALID_ARGUMENT if a variable of the environment is a near miss of one about authentication, TLS or the store. The
+ * tracker would otherwise serve without that protection, or with other data. */
+QVT_MUST_CHECK qvt_status flags_check_variables(qvt_error *error);
+
 /* Logs each QVT_… variable of the environment that no program of the project reads: somebody may have misspelt a
  * setting. */
 void flags_warn(const struct log *log);

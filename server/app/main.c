@@ -64,6 +64,11 @@ int main(int argc, char **argv)
         return 0;
     }
 
+    if (flags_check_variables(&error) != QVT_OK) {
+        settings_deinit(&settings);
+        return fail(&error);
+    }
+
     static struct log log; /* the queue of stderr may use it after main has returned */
     log_sink sink = systemd_journal_reads(stderr) ? systemd_journal_sink : stderr_queue_sink;
     log = (struct log){settings.log_level, settings.log_format, sink, &log, clock_system()};

@@ -174,6 +174,20 @@ class Configuration(harness.TestCase):
                     continue
                 self.assertEqual((78, f"qvtd: {source}{rule}", ""), (done.returncode, done.stderr, done.stdout))
 
+    def test_a_near_miss_of_a_variable_that_protects_the_tracker_is_refused(self):
+        for name, meant in (("QVT_AUTHFILE", "QVT_AUTH_FILE"), ("qvt_auth_file", "QVT_AUTH_FILE"), ("QVTD_STORE", "QVT_STORE"),
+                            ("QVT_TLS__CERTS", "QVT_TLS_CERT"), ("QVT_REDIS_PASWORD_FILE", "QVT_REDIS_PASSWORD_FILE"),
+                            ("QVT_CONFGI", "QVT_CONFIG")):
+            done = run("--store=memory", environment={name: "s3cret"})
+            self.assertEqual((78, f"qvtd: the variable {name} is unknown, and looks like {meant}: rename it to that, or unset it\n"),
+                             (done.returncode, done.stderr))
+        self.assertEqual(78, run("--store=memory", environment={"QVT_AUTHFILE": ""}).returncode)
+
+    def test_other_unknown_variables_stop_no_tracker(self):
+        others = {"QVT_LOGLEVEL": "debug", "QVT_AUTH_PATH": "a", "QVT_STORE_NET": "10.9.8", "QVT_TLSCERT": "",
+                  "QVT_CLIENT_TLS_KEY": "a", "QVT_STORE_PORT": "tcp://10.0.0.1:1", "QVT_TLS_SERVICE_HOST": "10.0.0.1"}
+        self.assertEqual("10s", self.cache_ttl(environment=others))
+
     def test_every_flag_is_a_variable_and_a_key(self):
         for name, value, _, _ in flags():
             bad = "" if value in ("FILE", "STORE", "ADDR:PORT", "NAME") else "?"
