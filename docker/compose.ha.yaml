@@ -46,6 +46,9 @@ x-qvtd: &qvtd
   # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the
   # containers of this network can reach them. To serve others, use certificates and tokens (docs/tasks/secure.md).
   command: ["--insecure", "--store", "redis+sentinel://${QVT_STORE_NET:-172.30.79}.5:26379,${QVT_STORE_NET:-172.30.79}.6:26379,${QVT_STORE_NET:-172.30.79}.7:26379/qvt"]
+  # The tracker refuses other host names, so that no web page can reach it under its own name. IP addresses and localhost pass.
+  environment:
+    QVT_HTTP_HOST: ${QVT_HTTP_HOST:-qvtd,qvtd-1,qvtd-2,qvtd-3,host.docker.internal}
   networks:
     store:
     default:

@@ -57,6 +57,9 @@ services:
     <<: *qvt
     image: qvt:${QVT_TAG:-latest}
     command: --insecure
+    # The tracker refuses other host names, so that no web page can reach it under its own name. IP addresses and localhost pass.
+    environment:
+      QVT_HTTP_HOST: ${QVT_HTTP_HOST:-qvt-tracker,host.docker.internal}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT:-7070}:7070"
       - "127.0.0.1:${QVT_HTTP_PORT:-7080}:7080"

@@ -17,6 +17,9 @@ services:
     # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the
     # containers of this network can reach them. To serve others, use certificates and tokens (docs/tasks/secure.md).
     command: ["--insecure"]
+    # The tracker refuses other host names, so that no web page can reach it under its own name. IP addresses and localhost pass.
+    environment:
+      QVT_HTTP_HOST: ${QVT_HTTP_HOST:-qvtd,host.docker.internal}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT:-7070}:7070"
       - "127.0.0.1:${QVT_HTTP_PORT:-7080}:7080"

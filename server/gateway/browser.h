@@ -8,7 +8,7 @@
  * and takes page and server for one site. Only the Host header shows the page's name. gRPC needs no such check, because
  * browsers cannot speak it.
  *
- * Returns whether this header names neither localhost, nor a loopback address, nor one of the gateway's `hosts`.
+ * Returns whether this header names neither localhost, nor an IP address, nor one of the gateway's `hosts`.
  * False without the header, which every browser sends, and when the gateway serves all names. */
 bool browser_host_is_foreign(const struct request *request);
 

@@ -428,9 +428,10 @@ void request_dispatch(struct request *request)
     request->query = query;
 
     if (!pages_are_open(request) && browser_host_is_foreign(request)) {
-        request_refuse(request, 0, QVT_PERMISSION_DENIED, "HOST_NOT_ALLOWED",
-                       "the Host \"%s\" is neither localhost, nor a loopback address, nor named by --http-host",
-                       UTF8_SHORT_TEXT(request_header(request, MHD_HTTP_HEADER_HOST)));
+        request_refuse(
+            request, 0, QVT_PERMISSION_DENIED, "HOST_NOT_ALLOWED",
+            "the Host \"%s\" is neither localhost, nor an IP address, nor named by --http-host (QVT_HTTP_HOST)",
+            UTF8_SHORT_TEXT(request_header(request, MHD_HTTP_HEADER_HOST)));
     } else if (browser_is_preflight(request)) {
         browser_answer_preflight(request);
     } else if (!pages_serve(request)) {

@@ -24,7 +24,7 @@ struct gateway_options {
     uint32_t idle_timeout_ms;        /* a connection that neither sends nor takes a byte for so long is closed */
     uint32_t keepalive_interval_ms;  /* between comments on a quiet event stream */
 
-    /* The names that requests may give as their Host, besides localhost and loopback addresses. Commas separate them.
+    /* The names that requests may give as their Host, besides localhost and IP addresses. Commas separate them.
  * Must outlive the gateway. NULL: any name. */
     const char *hosts;
     /* The origins of web pages that may read, separated by commas, or "*" for every page. Must outlive the gateway.

@@ -165,6 +165,17 @@ class UserProject:
         shutil.rmtree(self.folder)
 
 
+def expect_own_hosts(test, address, *names):
+    """The tracker at this published address answers under its own names, and not under that of a web page."""
+    def status(host):
+        return run("curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-H", f"Host: {host}:7080",
+                   f"http://{address}/v1/status").stdout
+
+    expected = dict.fromkeys([*names, "localhost", "172.18.0.2"], "200") | {"page.example.com": "403"}
+    until(lambda: status("localhost") == "200", "an answer of the tracker")
+    test.assertEqual(expected, {host: status(host) for host in expected})
+
+
 def port_variables(files):
     text = "".join((ROOT / "docker" / name).read_text() for name in files)
     return {word.split(":-")[0] for word in text.split("${")[1:] if "_PORT" in word.split(":-")[0]}

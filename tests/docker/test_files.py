@@ -70,6 +70,12 @@ class IncludedFile(unittest.TestCase):
         proxy = self.services(QVT_PROXY_FLAGS="--listen-options 'ssl crt /site.pem'")["qvt-proxy"]
         self.assertEqual(["--listen-options", "ssl crt /site.pem"], proxy["command"][-2:])
 
+    def test_a_web_page_reaches_the_tracker_only_under_the_names_of_the_variable(self):
+        for variables, names in ({}, ["qvt-tracker"]), ({"QVT_HTTP_HOST": "qvt-tracker,qvt.internal"}, ["qvt.internal"]):
+            self.set_variables(**variables)
+            self.project.compose("up -d qvt-tracker")
+            project.expect_own_hosts(self, self.project.compose("port qvt-tracker 7080"), *names)
+
     def test_services_have_no_needless_rights(self):
         services = self.services()
         for name in "qvt-proxy", "qvt-agent", "qvt-tracker":

@@ -102,7 +102,11 @@ class HighAvailability(project.TestCase):
         until(lambda: self.project.health("qvtd-1") == "healthy", "a healthy qvtd-1")
         self.assertEqual(["told-1", "told-2", "told-3"], self.silos("qvtd-1", "HaActor", "--linearizable"))
 
-    def test_6_neither_redis_nor_sentinel_is_published(self):
+    def test_6_a_web_page_cannot_reach_a_tracker_under_a_foreign_name(self):
+        for tracker in TRACKERS:
+            project.expect_own_hosts(self, self.project.address(tracker, 7080), "qvtd", tracker)
+
+    def test_7_neither_redis_nor_sentinel_is_published(self):
         for service in REDIS + ("sentinel-1", "sentinel-2", "sentinel-3"):
             self.assertFalse(inspect(self.project.container(service))["HostConfig"]["PortBindings"])
         for tracker in TRACKERS:

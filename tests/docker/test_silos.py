@@ -22,6 +22,9 @@ class Example(project.TestCase):
         self.assertEqual(3, len(host_names))
         until(lambda: answering_silos() == host_names, PATIENCE_S, "answers of all silos")
 
+    def test_a_web_page_cannot_reach_the_tracker_under_a_foreign_name(self):
+        project.expect_own_hosts(self, self.project.address("qvtd", 7080), "qvtd")
+
 
 class Page(PageStory, Recipe):
     def test_the_image_trusts_the_public_authorities(self):

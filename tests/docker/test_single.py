@@ -48,6 +48,9 @@ class Single(project.TestCase):
             else:
                 self.assertIn(shows, self.type(command), command)
 
+    def test_a_web_page_cannot_reach_it_under_a_foreign_name(self):
+        project.expect_own_hosts(self, self.project.address("qvtd", 7080), "qvtd")
+
     def test_image_adds_less_than_40_mb_to_its_base(self):
         added = inspect(f"qvt:{project.TAG}")["Size"] - inspect(project.BASE)["Size"]
         print(f"qvt adds {added / MB:.1f} MB to {project.BASE}")

@@ -29,11 +29,12 @@ class Host(harness.TestCase):
         for path in ("/healthz", "/readyz", "/openapi.json"):
             self.assertEqual(200, self.status(server, "evil.example", path), path)
 
-    def test_local_names_are_served(self):
+    def test_localhost_and_every_address_are_served(self):
         server = self.serve()
-        for host in ("localhost", "LocalHost:7080", "127.0.0.1", "127.8.9.10:1", "[::1]", "[::1]:7080", "[::ffff:127.0.0.1]"):
+        for host in ("localhost", "LocalHost:7080", "127.0.0.1", "127.8.9.10:1", "[::1]", "[::1]:7080", "[::ffff:127.0.0.1]",
+                     "10.0.0.1", "172.18.0.2:7080", "[::2]", "[2001:db8::1]:7080"):
             self.assertEqual(200, self.status(server, host), host)
-        for host in ("localhost.evil.example", "127.0.0.1.evil.example", "10.0.0.1", "[::2]", "[::1", "[", ":7080", "x" * 2000):
+        for host in ("localhost.evil.example", "127.0.0.1.evil.example", "10.0.0.1.example", "[::1", "[", ":7080", "x" * 2000):
             self.assertEqual(403, self.status(server, host), host)
 
     def test_a_request_of_http_1_0_has_no_host(self):
