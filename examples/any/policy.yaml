@@ -3,6 +3,5 @@ policies:
   - service: orders
     rollout:
       steps: ["10%:20s", "50%:20s", "100%:5s"]
-      onBadVersion: roll_back
       # Slots move during most of such short steps, and their commands slow down the silos that run them.
       tolerate: {latency: 500ms}

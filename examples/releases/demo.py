@@ -301,7 +301,7 @@ def compare_harm(cluster: Cluster) -> int:
     end = time.monotonic() + HARM_S
     for release in releases:
         cluster.count_calls(release)
-    cluster.ask("rollout", "start", guarded.actor_type, "2.0.0", "--steps=5%,25%,50%,100%", "--on-bad-version=roll_back")
+    cluster.ask("rollout", "start", guarded.actor_type, "2.0.0", "--steps=5%,25%,50%,100%")
     cluster.add_silos(guarded, "2.0.0", guarded.fault)
     for number in range(silos):
         cluster.add_silos(unguarded, "1.0.0", unguarded.fault, range(silos + number, silos + number + 1))

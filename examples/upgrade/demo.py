@@ -71,16 +71,14 @@ def upgrade(cluster: Cluster, calls: Calls, step_s: str) -> None:
 
 
 def try_bad_version(cluster: Cluster, calls: Calls) -> None:
-    say(f"Version 3 takes {SLOW_MS} ms for a call, not {QUICK_MS} ms. The tracker notices it and freezes the rollout.")
+    say(f"Version 3 takes {SLOW_MS} ms for a call, not {QUICK_MS} ms. The tracker notices it and rolls it back.")
     cluster.start_silo("silo-7", "3.0.0", SLOW_MS)
     cluster.start_silo("silo-8", "3.0.0", SLOW_MS)
     print("Caches may be cold at first, so the tracker judges speed only after a quarter of the step.", flush=True)
     cluster.show("rollout", "start", ACTOR_TYPE, "3.0.0", "--steps", "20%,100%", "--step-time", "40s")
-    follow(cluster, calls, is_in("FROZEN"))
-    cluster.show("rollout", "status", ACTOR_TYPE)
-    print(f"$ qvtctl rollout rollback {ACTOR_TYPE}", flush=True)
-    answer = cluster.ask("rollout", "rollback", ACTOR_TYPE)
-    calls.roll_back("3.0.0", int(answer["position"]["revision"]))
+    follow(cluster, calls, is_in("ROLLED_BACK"))
+    answer = cluster.ask("rollout", "status", ACTOR_TYPE)
+    calls.roll_back("3.0.0", int(answer["rollout"]["modRevision"]))
     cluster.show("rollout", "status", ACTOR_TYPE)
     cluster.remove("silo-7")
     cluster.remove("silo-8")

@@ -54,7 +54,7 @@ static void add_rollout(struct text_table *table, const policy_message *policy, 
         return;
     }
 
-    const char *action = policy->service[0] != '\0' ? "ROLL_BACK" : "ROLL_BACK(service)/FREEZE(type)";
+    const char *action = "ROLL_BACK";
     if (policy->inherits && general != NULL && general->rollout != NULL && general->rollout->on_bad_version != 0) {
         action = SHOW_DEFAULT;
     }

@@ -33,7 +33,7 @@ const struct flag policy_update_flags[] = {
      OPTION(MESSAGE, struct policy_options, step_time), .takes_no_time = true},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
      .field = "policy.rollout.require_comparison", .records_zero = true},
-    {"--on-bad-version", "freeze|roll_back", "what a finding does (roll_back for a service, else freeze)",
+    {"--on-bad-version", "freeze|roll_back", "what a finding does (roll_back)",
      .field = "policy.rollout.on_bad_version"},
     {"--keep-current", NULL, "no new silo is ready until its rollout is complete, so the old silos stay",
      .field = "policy.rollout.keep_current", .records_zero = true},
@@ -90,7 +90,7 @@ enum exit_code policy_flags_read(const struct invocation *invocation)
 {
     const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
     (void)request_field(invocation->memory, invocation->request, "policy.mode");
-    policy_set_inherits(request->policy, true);
+    policy_set_inherits(request->policy, true); /* a tracker of 0.9.0 takes a missing value for false */
 
     const char *doubt = policy_doubt_name(request->actor_type);
     if (doubt != NULL) {

@@ -157,7 +157,7 @@ static void drop_inherited_values(policy_message *policy, struct rollout_setting
         }
     }
 
-    if (is_default || policy->rollout == NULL || !policy->inherits) {
+    if (is_default || policy->rollout == NULL) {
         policy->_inherits_case = QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET;
         policy->inherits = false;
     }
@@ -173,6 +173,7 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
     policy.base.n_unknown_fields = 0;
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
+    policy_default_inherits(&policy, true);
     drop_inherited_values(&policy, &settings);
 
     return draft_put_message(draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);

@@ -9,5 +9,6 @@ qvt_library(qvt_record
         silo_claim.c
         silo_encode.c
         silo_view.c
+        stored_policy.c
         table.c
     LINK qvt_rules qvt_base qvt_messages qvt_silo_encoder dep::xxhash)

@@ -13,6 +13,7 @@
 #include "base/message.h"
 #include "quark/version/v1/change.pb-c.h"
 #include "server/record/silo_view.h"
+#include "server/record/stored_policy.h"
 
 /* An image lies inside a blob, and uses the blob's reference count. */
 struct image {
@@ -118,8 +119,8 @@ static void release(void *lacks_memory, void *memory)
     free(memory);
 }
 
-qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
-                     struct image_origin origin)
+static qvt_status parse_image(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
+                              struct image_origin origin)
 {
     const ProtobufCMessageDescriptor *type = message_type(kind);
     if (type == NULL) {
@@ -140,6 +141,18 @@ qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slic
 
     const qvt_status status = image_new_encoded(out, kind, field, key, value, message, origin);
     protobuf_c_message_free_unpacked(message, &allocator);
+    return status;
+}
+
+qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
+                     struct image_origin origin)
+{
+    struct buf completed = BUF_INIT;
+    qvt_status status = stored_policy_complete(&completed, kind, value);
+    if (status == QVT_OK) {
+        status = parse_image(out, kind, field, key, completed.len > 0 ? buf_slice(&completed) : value, origin);
+    }
+    buf_deinit(&completed);
     return status;
 }
 

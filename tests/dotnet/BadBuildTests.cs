@@ -33,7 +33,7 @@ public sealed class BadBuildTests : CountingTest
         };
         foreach (string type in kinds.Keys)
         {
-            await Operate($"rollout start {type} 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+            await Operate($"rollout start {type} 2.0.0 --steps 50%,100% --step-time 1h");
         }
 
         int round = 0;

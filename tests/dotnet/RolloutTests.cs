@@ -52,7 +52,7 @@ public sealed class RolloutTests : SiloTest
         TestSilo b = await Start("b", "2.0.0");
         b.Script.OnCall = _ => throw new IOException();
         b.Script.OnActivate = _ => failsToActivate ? throw new IOException() : Task.CompletedTask;
-        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h");
         await Assert.ThrowsAnyAsync<Exception>(() =>
             a.Ask("plain", Keys.Concat(Enumerable.Range(0, 500).Select(number => $"{number}")))
         );
@@ -71,7 +71,7 @@ public sealed class RolloutTests : SiloTest
         TestSilo b = await Start("b", "2.0.0", options => options.HangTime = TimeSpan.FromMilliseconds(100));
         var release = new TaskCompletionSource();
         b.Script.OnCall = _ => release.Task;
-        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+        await Operate("rollout start plain 2.0.0 --steps 50%,100% --step-time 1h");
         Task asked = a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
 
         await Wait.Until(async () =>
@@ -158,7 +158,7 @@ public sealed class RolloutTests : SiloTest
             await a.Ask("plain", Enumerable.Range(0, 500).Select(number => $"{number}"));
             Rollout rollout = (await RolloutOf("plain")).Rollout;
             return isBad
-                ? rollout is { State: RolloutState.Frozen, Decision.Verdict: Verdict.Slower }
+                ? rollout is { State: RolloutState.RolledBack, Decision.Verdict: Verdict.Slower }
                 : rollout.Step == 1;
         });
     }

@@ -12,7 +12,7 @@ public sealed class ServiceTests : SiloTest
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        await Qvtctl("policy set --steps 50%,100% --step-time 1h --on-bad-version roll_back");
+        await Qvtctl("policy set --steps 50%,100% --step-time 1h");
     }
 
     [Theory]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from imports import harness
 from scene_case import SceneCase
-from stored import CLUSTERS, FLAGS, HERE, HOME_FLAGS, RELEASES, ROLLOUTS, ask, pb, read_packed, show_records
+from stored import CLUSTERS, FLAGS, HERE, HOME_FLAGS, RELEASES, ROLLOUTS, STEPS, ask, pb, read_packed, show_records
 
 from clock import SteppedClock
 from redis_harness import RedisServer
@@ -53,7 +53,16 @@ class Stored(SceneCase):
 
         with self.open_tracker(store) as server:
             self.expect_fields(stored, show_records(server, release))
+            self.expect_policy_without_inheritance(release, server)
             self.expect_scene(release, server)
+
+    def expect_policy_without_inheritance(self, release, server):
+        """The release has stored this policy without `inherits`, which meant false."""
+        if release.stores >= STEPS:
+            [policy] = [each for each in ask(server, "GET", "policies")["policies"] if each.get("actorType") == "Invoice"]
+            entries = ask(server, "GET", "audit?actorType=Invoice")["entries"]
+            [audited] = [entry["after"]["policy"] for entry in entries if entry["kind"] == "RECORD_KIND_POLICY"]
+            self.assertEqual((False, False), (policy["inherits"], audited["inherits"]))
 
     def read_records(self, release, store_name):
         stored = pb.SnapshotFile.FromString(read_packed(HERE / release.name / f"{store_name}.records.gz"))
@@ -99,6 +108,7 @@ class Stored(SceneCase):
             with self.subTest(release=release.name), self.open_tracker("memory") as server:
                 register_silos(server, stored.snapshots[0])
                 harness.qvtctl("snapshot", "restore", file, server=server, check=True)
+                self.expect_policy_without_inheritance(release, server)
 
                 drop_untried_builds(stored.snapshots[0])
                 shown = [server.stub().GetSnapshot(pb.GetSnapshotRequest(cluster=name)).snapshot for name in CLUSTERS]

@@ -58,6 +58,14 @@ static inline void policy_set_inherits(policy_message *policy, bool inherits)
     policy->inherits = inherits;
 }
 
+/* Sets `inherits` if the policy leaves it out. */
+static inline void policy_default_inherits(policy_message *policy, bool inherits)
+{
+    if (policy->_inherits_case == QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET) {
+        policy_set_inherits(policy, inherits);
+    }
+}
+
 /* Takes each key from the first source that sets it. `general` is the cluster's default. Each source may be NULL. */
 void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version__V1__Rollout *request,
                               const policy_message *own, const policy_message *general,

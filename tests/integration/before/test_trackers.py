@@ -80,6 +80,45 @@ class OneRedis(Case):
         until(lambda: builds(old) == ["a proven"])
 
 
+class OldDefaults(Case):
+    def setUp(self):
+        super().setUp()
+        self.redis = self.enterContext(RedisServer())
+        self.old = self.run_tracker(BEFORE, self.redis.url)
+
+    def test_an_old_policy_inherits_nothing_also_after_a_refill_and_a_write_back(self):
+        qvtctl(BEFORE, self.old, "policy", "update", "--keep-current")
+        ask(self.old, "PUT", "actor-types/shop/policy", {"policy": {"rollout": {"maxLoad": 3}}})
+        self.assertEqual(0, self.old.stop())
+        new = self.run_tracker(TODAY, self.redis.url)
+        stored = ask(new, "GET", "policies")["policies"][1]
+
+        self.redis.cli("FLUSHALL")
+        until(lambda: self.redis.cli("HEXISTS", RECORDS, "policy/shop") == "1", what="the refill")
+        ask(new, "PUT", "actor-types/shop/policy", {"policy": stored | {"minReady": 3}})
+
+        for tracker in new, self.run_tracker(BEFORE, self.redis.url):
+            self.assertNotIn("keepCurrent", ask(tracker, "GET", "actor-types/shop/policy")["policy"]["rollout"])
+
+    def test_an_open_rollout_without_a_service_still_freezes(self):
+        for version in "1.0.0", "2.0.0":
+            register(BEFORE, self.old, f"silo-{version}", version)
+        qvtctl(BEFORE, self.old, "rollout", "start", "Order", "2.0.0", "--from=1.0.0")
+
+        new = self.run_tracker(TODAY, self.redis.url)
+        stopped = qvtctl(TODAY, new, "rollout", "freeze", "Order", "--why=test")["rollout"]
+        self.assertEqual("ROLLOUT_STATE_FROZEN", stopped["state"])
+
+    def test_old_builds_with_one_id_get_their_names(self):
+        for number in "12":
+            qvtctl(BEFORE, self.old, "silo", "register", number, f"--address=host-{number}:1", "--service=orders",
+                   "--build=latest", f"--type=Order={number}.0.0")
+
+        new = self.run_tracker(TODAY, self.redis.url)
+        until(lambda: new.curl("GET", "/v1/services").body.count("latest@") == 2, what="the names")
+        self.assertEqual(["latest proven", "latest untried"], builds(self.old))
+
+
 class Replacement(Case):
     """The procedure of docs/tasks/upgrade-qvt.md, while a silo and a caller of the last release run."""
 

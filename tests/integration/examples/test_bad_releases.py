@@ -35,14 +35,14 @@ class Demo(harness.TestCase):
                     r"breaks the database for both +bad +STALLED", r"slow below a slow tail +bad .* slow calls",
                     r"restarts in order +bad .* crashes", r"three crashes against two +good .* crashes: 3, old version 2",
                     r"an outage in the last step +good .* failed calls: [1-9]\d*, old version [1-9]",
-                    r"fails +bad +FROZEN +\d+ % +\d+ s +[1-9]\d* ", r"During .* [1-9]\d* of \d+ calls failed or were slow",
+                    r"fails +bad +ROLLED_BACK +\d+ % +\d+ s +[1-9]\d* ", r"During .* [1-9]\d* of \d+ calls failed or were slow",
                     r"a short outage of the database +good .* failed calls: [1-9]\d*, old version [1-9]",
                     r"actors that always fail +good .* failed calls: [1-9]\d*, old version [1-9]"):
             self.assertRegex(output, re.compile(f"^{row}", re.MULTILINE))
 
     def test_ctrl_c_ends_everything_that_it_started(self):
         demo = self.start()
-        next(line for line in demo.stdout if "FROZEN" in line)
+        next(line for line in demo.stdout if "ROLLED_BACK" in line)
         children = Path(f"/proc/{demo.pid}/task/{demo.pid}/children").read_text().split()
         self.assertGreaterEqual(len(children), 64, "a tracker, and a sender and two silos for each release")
         demo.send_signal(signal.SIGINT)

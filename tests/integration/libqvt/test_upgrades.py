@@ -46,7 +46,7 @@ class Upgrades(harness.TestCase):
         self.expect(first, "draining", "saved order-1", "shutting down")
         self.assertEqual(0, first.wait(harness.PATIENCE_S))
 
-    def test_calls_of_a_bad_version_freeze_its_rollout(self):
+    def test_calls_of_a_bad_version_roll_it_back(self):
         server = self.serve(long_leases=False)
         for silo_id, version, failed in (("old", "1.0.0", 1), ("new", "2.0.0", 50)):
             self.start(server, silo_id, version, failed)
@@ -54,11 +54,11 @@ class Upgrades(harness.TestCase):
         rollout = {"targetVersion": "2.0.0", "actorTypes": [{"actorType": "Order", "fromVersion": "1.0.0"}], "steps": steps}
         self.ok(server, "POST", "/v1/rollouts", {"rollout": rollout})
 
-        def frozen():
+        def rolled_back():
             rollout = self.ok(server, "GET", "/v1/actor-types/Order/rollout")["rollout"]
-            return rollout if rollout["state"] == "ROLLOUT_STATE_FROZEN" else None
+            return rollout if rollout["state"] == "ROLLOUT_STATE_ROLLED_BACK" else None
 
-        decision = harness.until(frozen, what="the rollout frozen")["decision"]
+        decision = harness.until(rolled_back, what="the rollback")["decision"]
         self.assertEqual("VERDICT_FAILS_MORE", decision["verdict"])
         self.assertAlmostEqual(0.5, int(decision["target"]["failed"]) / int(decision["target"]["calls"]), delta=0.2)
 

@@ -11,6 +11,7 @@ import time
 from imports import harness
 
 STEPS = [{"basisPoints": 2500, "time": "3600s"}, {"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000}]
+FREEZING = {"steps": STEPS, "onBadVersion": "BAD_VERSION_ACTION_FREEZE"}
 
 
 class Rollouts(harness.TestCase):
@@ -30,7 +31,7 @@ class Rollouts(harness.TestCase):
 
     def start(self, version, types=("Order",)):
         named = [{"actorType": name, "fromVersion": "1.0.0"} for name in types]
-        self.call("POST", "rollouts", {"rollout": {"actorTypes": named, "targetVersion": version, "steps": STEPS}})
+        self.call("POST", "rollouts", {"rollout": {"actorTypes": named, "targetVersion": version, **FREEZING}})
 
     def control(self, action):
         self.call("POST", "actor-types/Order/rollout", {"action": f"ROLLOUT_ACTION_{action}"})
@@ -87,7 +88,7 @@ class Rollouts(harness.TestCase):
 
         seen = set()
         self.begin()
-        self.call("POST", "policies", {"policies": [{"rollout": {"steps": STEPS}}]})
+        self.call("POST", "policies", {"policies": [{"rollout": FREEZING}]})
         self.register("old", "1.0.0", ["Cart", "Order"])
         self.register("new", "2.0.0", ["Cart", "Order"])
         expect("RUNNING", "RUNNING")

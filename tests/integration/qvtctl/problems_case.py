@@ -27,8 +27,10 @@ class ProblemsCase(harness.TestCase):
         self.ok("POST", "silos", {"silo": silo})
 
     def start(self, version, *steps, types=("Order",), **fields):
+        """Unless the fields say otherwise, a finding freezes the rollout, because that is a problem with advice."""
         steps = steps or [{"basisPoints": 2500, "time": "3600s"}, {"basisPoints": 10000, "time": "3600s"}]
-        rollout = {"targetVersion": version, "actorTypes": [{"actorType": name} for name in types], "steps": steps, **fields}
+        rollout = {"targetVersion": version, "actorTypes": [{"actorType": name} for name in types], "steps": steps,
+                   "onBadVersion": "BAD_VERSION_ACTION_FREEZE", **fields}
         self.ok("POST", "rollouts", {"rollout": rollout})
 
     def control(self, action, name="Order", **fields):

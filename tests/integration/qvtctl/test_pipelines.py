@@ -59,7 +59,7 @@ class Rollouts(PipelineCase):
 
     def test_the_exit_code_of_wait_is_the_result_of_that_version(self):
         self.assertIn("is current", self.run_ok("rollout", "wait", "Order", "1.0.0"))
-        self.start("2.0.0")
+        self.start("2.0.0", onBadVersion="BAD_VERSION_ACTION_FREEZE")
         self.assertIn("stays open", self.ends(TIME_OVER, "rollout", "wait", "Order", "2.0.0", "--for", "0"))
         self.assertIn("needs no approval", self.fails(REFUSED, "rollout", "approve", "Order"))
         for why in ("few orders", "again"):
@@ -67,7 +67,7 @@ class Rollouts(PipelineCase):
         self.assertRegex(self.ends(FROZEN, "rollout", "wait", "Order", "2.0.0"), "reason +few orders")
         self.assertIn("is frozen", self.fails(REFUSED, "rollout", "approve", "Order"))
         self.control("ROLL_BACK")
-        self.start("2.0.1", onBadVersion="BAD_VERSION_ACTION_ROLL_BACK")
+        self.start("2.0.1")
         self.ends(ROLLED_BACK, "rollout", "wait", "Order", "2.0.0")
         self.assertIn("OTHER_TARGET", self.fails(REFUSED, "rollout", "rollback", "Order", "--version", "2.0.0"))
         self.assertIn("ROLLED_BACK", self.run_ok("rollout", "freeze", "Order", "--version", "2.0.1", "--why", "errors"))

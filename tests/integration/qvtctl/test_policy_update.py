@@ -46,7 +46,8 @@ class Update(ApplyCase):
     def test_a_policy_that_does_not_inherit_stays_so(self):
         self.apply("policies: [{service: Order, inherits: false, rollout: {maxLoad: 4}}]")
 
-        self.assertEqual({"service": "Order", "rollout": {"steps": [], "maxLoad": 3}}, self.update("--max-load=3"))
+        self.assertEqual({"service": "Order", "inherits": False, "rollout": {"steps": [], "maxLoad": 3}},
+                         self.update("--max-load=3"))
 
     def test_the_conditions_of_the_user_hold(self):
         self.assertIn("ETAG_MISMATCH", self.fails(REFUSED, "policy", "update", "Order", "--mode=minor", "--if-match=*"))

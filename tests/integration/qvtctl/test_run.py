@@ -467,7 +467,7 @@ class Guard(RunTestCase):
             self.assertEqual(("SILO_STATUS_DEAD", crashes), (self.silo()["status"], self.crashes()))
             harness.until(lambda: has_ended(child))
         self.assertEqual(1, qvtctl(*self.words(version="2.0.0"), "--", "false")[0])
-        harness.until(lambda: self.status()["rollout"]["state"] == "ROLLOUT_STATE_FROZEN")
+        harness.until(lambda: self.status()["rollout"]["state"] == "ROLLOUT_STATE_ROLLED_BACK")
 
     def test_the_only_silo_of_a_canary_leaves_if_its_check_fails(self):
         self.write("well", "")

@@ -64,8 +64,8 @@ class Settings(ApplyCase):
         self.run_ok("policy", "set", "shop", "--require-comparison=false", "--keep-current=false", "--max-load=0",
                     "--tolerate-failures=0")
         self.apply(json.dumps({"policies": [{"actorType": "file", "rollout": zeros}]}))
-        self.call("PUT", "actor-types/http/policy", {"policy": {"inherits": True, "rollout": zeros}})
-        self.call("PUT", "actor-types/old/policy", {"policy": {"rollout": {"steps": STEPS}}})
+        self.call("PUT", "actor-types/http/policy", {"policy": {"rollout": zeros}})
+        self.call("PUT", "actor-types/old/policy", {"policy": {"inherits": False, "rollout": {"steps": STEPS}}})
         written = self.policies()
         self.assertEqual([written["shop"]] * 2, [written["file"], written["http"]])
         for kind in ("yaml", "json"):
@@ -102,8 +102,9 @@ class Settings(ApplyCase):
     def test_one_key_is_enough_and_each_kind_keeps_its_built_in_values(self):
         self.apply("policies: [{rollout: {tolerate: {failures: 1%}}}]")
         self.release()
-        self.assertEqual(["5%,25%,50%,100%", "ROLL_BACK"], list(self.shown("built in, for").values()))
-        self.assertEqual(["1%,5%,25%,100%", "FREEZE"], list(self.shown("built in, for", "Cart").values()))
+        self.assertEqual(["5%,25%,50%,100%"], list(self.shown("built in, for").values()))
+        self.assertEqual(["1%,5%,25%,100%"], list(self.shown("built in, for", "Cart").values()))
+        self.assertEqual("ROLL_BACK", self.shown("built in", "Cart")["onBadVersion"])
         self.assertIn("only on the next one", self.warns("policy", "set", "shop", "--on-bad-version", "freeze"))
         self.assertEqual([500, 2500, 5000, 10000], [one["basisPoints"] for one in self.retry("--step-time=1h")["steps"]])
 

@@ -44,7 +44,7 @@ class ReportedProblems(harness.TestCase):
 
     def test_the_status_names_a_stalled_and_a_frozen_rollout(self):
         self.register("old")
-        self.ctl("rollout", "start", "Order", "2.0.0")
+        self.ctl("rollout", "start", "Order", "2.0.0", "--on-bad-version=freeze")
         harness.until(lambda: '"Order" to version 2.0.0 is stalled' in self.ctl("status"), what="the warning")
         for _ in range(4):
             self.register("new", "2.0.0", instanceId=instance())

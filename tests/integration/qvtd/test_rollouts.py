@@ -200,7 +200,7 @@ class Rollouts(harness.TestCase):
     def test_version_that_fails_more_freezes_the_rollout_until_someone_decides(self):
         self.begin()
         self.register("new-0", "2.0.0")
-        self.start(steps=steps(10, 100, seconds=3600))
+        self.start(steps=steps(10, 100, seconds=3600), onBadVersion="BAD_VERSION_ACTION_FREEZE")
         self.report_calls(99, 1)
         self.assertNotIn("verdict", self.rollout()["progress"]["comparisons"][0])
         self.assertEqual(self.rollout()["progress"]["calledBasisPoints"], 909)
@@ -218,7 +218,7 @@ class Rollouts(harness.TestCase):
         self.assertRegex(warnings[0], "was frozen")
         self.assertEqual(warnings[1], 'version 2.0.0 of "Order" has 1 of the 3 silos that 100% of the actors need')
         self.control("ROLL_BACK")
-        self.start(steps=steps(10, 100, seconds=3600), onBadVersion="BAD_VERSION_ACTION_ROLL_BACK")
+        self.start(steps=steps(10, 100, seconds=3600))
         self.control("PAUSE")
         self.until_state("ROLLED_BACK", lambda: self.report_calls(800, 200))
 
@@ -227,7 +227,7 @@ class Rollouts(harness.TestCase):
 
     def test_three_crashes_stop_the_rollout_although_the_tracker_restarts(self):
         self.begin(store=self.sqlite())
-        self.start(steps=steps(10, 100, seconds=3600))
+        self.start(steps=steps(10, 100, seconds=3600), onBadVersion="BAD_VERSION_ACTION_FREEZE")
         self.register("new-0", "2.0.0", instance=1)
         self.register("new-0", "2.0.0", instance=1)
         self.register("old-0", "2.0.0", instance=2)

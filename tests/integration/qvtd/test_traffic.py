@@ -13,7 +13,8 @@ class Traffic(harness.TestCase):
         self.register("old", "9.0.0")
         self.register("new", "v10")
         types = [{"actorType": "Order", "fromVersion": "9.0.0"}]
-        self.ok("POST", "/v1/rollouts", {"rollout": {"targetVersion": "10.0.0", "actorTypes": types}})
+        rollout = {"targetVersion": "10.0.0", "actorTypes": types, "onBadVersion": "BAD_VERSION_ACTION_FREEZE"}
+        self.ok("POST", "/v1/rollouts", {"rollout": rollout})
 
     def ok(self, method, path, body=None):
         answer = self.server.curl(method, path, body)

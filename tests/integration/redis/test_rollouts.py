@@ -93,12 +93,12 @@ class TestRollouts(redis_harness.TestCase):
     def test_trackers_that_each_hear_one_version_stop_the_bad_one(self):
         self.start("3600s")
 
-        def is_frozen():
+        def is_rolled_back():
             self.report(self.one, "1.0.0", ok=1000)
             self.report(self.two, "2.0.0", ok=80, failed=20)
-            return self.one.curl("GET", "/v1/actor-types/Order/rollout").json["rollout"]["state"] == "ROLLOUT_STATE_FROZEN"
+            return self.one.curl("GET", "/v1/actor-types/Order/rollout").json["rollout"]["state"] == "ROLLOUT_STATE_ROLLED_BACK"
 
-        until(is_frozen)
+        until(is_rolled_back)
 
     def test_baseline_has_the_calls_that_another_tracker_counted(self):
         self.start("3600s")

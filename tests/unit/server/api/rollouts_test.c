@@ -28,7 +28,7 @@ static void open_api(void)
     fixture_open(&fixture, &limits);
 }
 
-/* count 0: the usual steps. */
+/* A finding freezes the rollout, so that the tests can resume it. count 0: the usual steps. */
 static void start_with_steps(const char *target, const char *from, Quark__Version__V1__RolloutStep **steps,
                              size_t count)
 {
@@ -47,6 +47,7 @@ static void start_with_steps(const char *target, const char *from, Quark__Versio
     rollout.n_actor_types = 1;
     rollout.steps = steps;
     rollout.n_steps = count;
+    rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
     request.rollout = &rollout;
     fake_call_init(&call);
     api_handlers()->start_rollout(fixture.api, &call.unary, &request);

@@ -275,6 +275,7 @@ static void start_rollout(void)
     rollout.target_version = text("2.0.0");
     rollout.actor_types = types;
     rollout.n_actor_types = 1;
+    rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
 
     quark__version__v1__start_rollout_request__init(&request);
     request.rollout = &rollout;

@@ -51,6 +51,9 @@ qvt_status scene_set_steps(struct scene *scene, const char *actor_type, uint32_t
     given_step(&room, 10000, 60);
     steps.steps = room.steps;
     steps.n_steps = first == 0 ? 0 : 2;
+    if (first != 0) {
+        steps.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
+    }
     policy.rollout = &steps;
     request.actor_type = text(actor_type);
     request.policy = &policy;
@@ -77,10 +80,16 @@ qvt_status scene_control_build(struct scene *scene, const char *service, int act
 
 qvt_status scene_control(struct scene *scene, const char *actor_type, int action)
 {
+    return scene_control_named(scene, actor_type, action, "");
+}
+
+qvt_status scene_control_named(struct scene *scene, const char *actor_type, int action, const char *target)
+{
     Quark__Version__V1__ControlRolloutRequest request;
     quark__version__v1__control_rollout_request__init(&request);
     request.actor_type = text(actor_type);
     request.action = (Quark__Version__V1__RolloutAction)action;
+    request.version = text(target);
     const struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request};
     return scene_run(scene, &command);
 }

@@ -33,11 +33,13 @@ void scene_register_many(struct scene *scene, const char *prefix, int count, con
 void scene_register_schema(struct scene *scene, const char *silo_id, const char *version, uint32_t reads_max,
                            uint32_t writes);
 
-/* first 0: the policy has an empty list of steps. Else it has a step with this share, and one of 100 %. */
+/* first 0: the policy has an empty list of steps. Else it has a step with this share, and one of 100 %. A
+ * finding freezes its rollouts. */
 qvt_status scene_set_steps(struct scene *scene, const char *actor_type, uint32_t first);
 
 qvt_status scene_start(struct scene *scene, const struct start *start);
 qvt_status scene_control(struct scene *scene, const char *actor_type, int action);
+qvt_status scene_control_named(struct scene *scene, const char *actor_type, int action, const char *target);
 
 /* action: a BuildAction. */
 qvt_status scene_control_build(struct scene *scene, const char *service, int action, const char *build);

@@ -208,12 +208,13 @@ static void completed_rollout_can_be_rolled_back_until_the_next_one(void)
     scene_deinit(&scene);
 }
 
-static void worse_target_freezes_the_rollout_with_its_numbers(void)
+static void worse_target_is_rolled_back_unless_the_rollout_freezes_with_its_numbers(void)
 {
     struct scene scene;
     struct start start;
     const struct comparison decision = {.verdict = COMPARISON_SLOWER, .slow_above_ms = 64};
     scene_begin_rollouts(&scene, &start, 1);
+    start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
 
     scene_move(&scene, "Order", &decision);
@@ -224,7 +225,7 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     EXPECT_TEXT(rollout->decision->actor_type, "Order");
 
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
+    start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
     scene_expect_rollout(&scene, "Order", "#3 ROLLED_BACK, step 0, current 1.0.0");
@@ -272,4 +273,4 @@ SUITE_MAIN("server/propose/rollout", SUITE_CASE(current_version_is_that_of_most_
            SUITE_CASE(operators_pause_resume_advance_and_roll_back),
            SUITE_CASE(completed_rollout_can_be_rolled_back_until_the_next_one),
            SUITE_CASE(only_the_last_step_below_100_percent_waits_for_votes_and_for_30_minutes),
-           SUITE_CASE(worse_target_freezes_the_rollout_with_its_numbers))
+           SUITE_CASE(worse_target_is_rolled_back_unless_the_rollout_freezes_with_its_numbers))
