@@ -22,6 +22,7 @@ target_sources(qvtctl_parts PRIVATE
     silo_build.c
     steps.c
     switch_words.c
+    typed_command.c
     output/columns.c
     output/json.c
     output/output.c

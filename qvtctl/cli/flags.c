@@ -362,6 +362,13 @@ static const struct flag *nearest_flag(const struct flag_parse *parse, const cha
     return nearest;
 }
 
+/* Copies the text, because reading a value may cut it. */
+static void record_typed(struct flag_parse *parse, const struct flag *flag, const char *text)
+{
+    struct typed_part *part = request_append(parse->memory, (void **)&parse->typed, &parse->typed_count, sizeof *part);
+    *part = (struct typed_part){flag, text != NULL ? request_copy_text(parse->memory, text) : NULL};
+}
+
 /* Parses a flag with its value, which may be the next argument. Returns how many arguments it used; 0: failed. */
 static int parse_flag(struct flag_parse *parse, int left, char **argv)
 {
@@ -391,14 +398,10 @@ static int parse_flag(struct flag_parse *parse, int left, char **argv)
         return flags_fail(parse, "%s needs a value: %s", flag->name, flag->value);
     }
 
-    if (flag->value == NULL && attached == NULL && left > 1) {
-        struct word_after_switch *next =
-            request_append(parse->memory, (void **)&parse->after_switches, &parse->after_switch_count, sizeof *next);
-        *next = (struct word_after_switch){flag, argv[1]};
-    }
-
     int taken = flag->value == NULL || attached != NULL ? 1 : 2;
-    if (!set_flag(parse, flag, options, taken == 2 ? argv[1] : attached)) {
+    char *value = taken == 2 ? argv[1] : attached;
+    record_typed(parse, flag, value);
+    if (!set_flag(parse, flag, options, value)) {
         return 0;
     }
     return taken;
@@ -413,11 +416,13 @@ bool flags_parse(struct flag_parse *parse, int argc, char **argv)
         char *word = argv[i];
         taken = 1;
         if (only_arguments || word[0] != '-' || word[1] == '\0') {
+            record_typed(parse, NULL, word);
             parse->arguments[parse->argument_count++] = word;
         } else if (strcmp(word, "--") == 0 && parse->takes_program) {
             parse->program = &argv[i + 1];
             break;
         } else if (strcmp(word, "--") == 0) {
+            record_typed(parse, NULL, word);
             only_arguments = true;
         } else if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
             parse->wants_help = true;

@@ -42,10 +42,10 @@ struct flag_table {
     void *options;            /* the struct that has the options */
 };
 
-/* The word that follows a switch without '='. The parser never reads it as the switch's value. */
-struct word_after_switch {
-    const struct flag *flag;
-    const char *word;
+/* One flag or argument of the command line, as the user has typed it. */
+struct typed_part {
+    const struct flag *flag; /* NULL: an argument, or the -- that ends the flags */
+    const char *text;        /* the argument, or the flag's value; NULL: a switch without '=' */
 };
 
 enum { FLAG_TABLES = 3 };
@@ -64,8 +64,8 @@ struct flag_parse {
     char error[512];          /* why parsing failed, in one line */
     bool says_values;         /* the error lists what is allowed, so that nobody needs the help */
 
-    struct word_after_switch *after_switches;
-    size_t after_switch_count;
+    struct typed_part *typed; /* in the order of the command line, without the words of a program */
+    size_t typed_count;
 };
 
 /* Parses argv[0] to argv[argc - 1]. Texts stay in argv, which this may cut. False: error says why. */

@@ -12,7 +12,7 @@ typedef Quark__Version__V1__Harm harm_message;
 /* A row for a table of flags. The struct of the options has a member `yes`. */
 #define HARM_YES_FLAG(options)                                                                                         \
     {                                                                                                                  \
-        "--yes", NULL, "do not ask, even if the change harms callers", OPTION(BOOL, options, yes)                      \
+        "--yes", NULL, "make the change even if it harms callers, and do not ask", OPTION(BOOL, options, yes)          \
     }
 
 /* For a command whose only option is --yes. The table also has the AUDIT_FLAGS. */
@@ -26,7 +26,6 @@ struct harm_check {
     struct session *session;
     bool yes; /* --yes */
     bool is_dry_run;
-    bool refuses_scripts; /* a harmful change needs a yes, from a person or from --yes */
 
     harm_message **harms; /* they live in the session's memory */
     size_t count;
@@ -40,8 +39,12 @@ void harm_find(struct harm_check *check, const ProtobufCMessage *change);
 /* The same for a release of this service. */
 void harm_find_of_release(struct harm_check *check, char *service);
 
-/* Returns EXIT_DONE if the command may go on. If there are harms, it asks the person who has typed the command. A refusal is reported. */
+/* Returns EXIT_DONE if the command may go on. A harmful change needs --yes, or a yes from the person who has typed the
+ * command. A refusal is reported. */
 enum exit_code harm_confirm(const struct harm_check *check);
+
+/* For a dry run: reports the refusal that harm_confirm would give a script. It asks nobody. */
+enum exit_code harm_predict(const struct harm_check *check);
 
 /* Prints a warning for each harm. The last one also says how to undo the change, unless that line is empty, or this is a dry run. */
 void harm_warn(const struct harm_check *check, const struct shell_line *undo);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "qvtctl/cli/output/report.h"
+#include "qvtctl/cli/typed_command.h"
 
 /* Returns "true" or "false". NULL: the word means neither. */
 static const char *meaning_of(const char *word)
@@ -28,18 +29,41 @@ static const char *meaning_of(const char *word)
     return NULL;
 }
 
-void switch_words_warn(const struct flag_parse *parse, bool expects_number)
+/* Returns what the word behind the part would mean as its value. NULL: the part is no switch, or has no such word. */
+static const char *find_meant_value(const struct flag_parse *parse, size_t index, bool expects_number)
 {
-    for (size_t i = 0; i < parse->after_switch_count; i++) {
-        const char *name = parse->after_switches[i].flag->name;
-        const char *word = parse->after_switches[i].word;
-        const char *meaning = meaning_of(word);
-        const bool is_expected = expects_number && isdigit((unsigned char)word[0]);
-
-        if (meaning != NULL && !is_expected) {
-            report_notice(
-                "warning: %s is switched on, and '%s' is read as an argument; to give the switch a value, write %s=%s",
-                name, word, name, meaning);
-        }
+    const struct typed_part *part = &parse->typed[index], *next = part + 1;
+    if (part->text != NULL || index + 1 == parse->typed_count || next->flag != NULL) {
+        return NULL;
     }
+    return expects_number && isdigit((unsigned char)next->text[0]) ? NULL : meaning_of(next->text);
+}
+
+enum exit_code switch_words_check(struct flag_parse *parse, bool is_parsed, bool expects_number)
+{
+    const char *name = NULL, *word = NULL, *value = NULL; /* those of the last such switch */
+    size_t kept = 0;
+    for (size_t i = 0; i < parse->typed_count; i++) {
+        struct typed_part part = parse->typed[i];
+        const char *meant = find_meant_value(parse, i, expects_number);
+        if (meant != NULL) {
+            name = part.flag->name;
+            word = parse->typed[++i].text;
+            value = part.text = meant;
+        }
+        parse->typed[kept++] = part;
+    }
+    parse->typed_count = kept;
+
+    if (name == NULL) {
+        return EXIT_DONE;
+    }
+    if (!is_parsed) {
+        return report(EXIT_USAGE, "'%s' follows %s, but a switch takes its value only after '='; write %s=%s", word,
+                      name, name, value);
+    }
+    return report(EXIT_USAGE,
+                  "'%s' follows %s, but a switch takes its value only after '='; run %s. If '%s' is a name, put it "
+                  "before the switch",
+                  word, name, typed_command_with(NULL), word);
 }

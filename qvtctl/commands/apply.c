@@ -79,7 +79,7 @@ static void show_report(const struct invocation *invocation, const policy_list *
 static struct policy_change describe_change(const struct invocation *invocation, const policy_list *before)
 {
     const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
-    struct policy_change change = {.before = before};
+    struct policy_change change = {.before = before, .is_from_file = true};
     for (size_t i = 0; i < request->n_policies; i++) {
         const policy_message *policy = request->policies[i];
         const char *name = policy->service[0] != '\0' ? policy->service : policy->actor_type;
@@ -101,10 +101,10 @@ static enum exit_code send_file(struct session *session, const struct invocation
     const struct apply_options *options = invocation->options;
     const struct rpc *rpc = &invocation->command->rpc;
     const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
+
+    /* A tracker of 0.9.0 takes a missing `inherits` for false. */
     for (size_t i = 0; i < request->n_policies; i++) {
-        if (request->policies[i]->_inherits_case == QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET) {
-            policy_set_inherits(request->policies[i], true);
-        }
+        policy_default_inherits(request->policies[i], true);
     }
 
     session->has_checked_cluster = true; /* the write may create the cluster */
@@ -115,6 +115,8 @@ static enum exit_code send_file(struct session *session, const struct invocation
 
     struct harm_check check = {.session = session, .yes = options->yes, .is_dry_run = request->dry_run};
     const struct policy_change change = describe_change(invocation, before);
+    struct service_lookup lookup = {.session = session};
+    EXIT_TRY(policy_effect_check(&lookup, &change));
     EXIT_TRY(policy_change_confirm(&change, &check, &request->base));
 
     const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, rpc, invocation->request);
@@ -126,7 +128,7 @@ static enum exit_code send_file(struct session *session, const struct invocation
         show_report(invocation, before, answer->report);
     }
     undo_warn_of_policies(&check, &change);
-    policy_effect_warn(&(struct service_lookup){.session = session}, &change);
+    policy_effect_warn(&lookup, &change);
 
     if (invocation->settings->json) {
         return ask_show(session, rpc, answer);

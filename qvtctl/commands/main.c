@@ -19,6 +19,7 @@
 #include "qvtctl/cli/own_advice.h"
 #include "qvtctl/cli/request.h"
 #include "qvtctl/cli/switch_words.h"
+#include "qvtctl/cli/typed_command.h"
 #include "qvtctl/commands/all.h"
 #include "qvtctl/commands/help.h"
 #include "rules/cluster_name.h"
@@ -133,13 +134,11 @@ static const char *find_conflict(const struct command *command, const struct set
 }
 
 /* Parses the command line, and fills the invocation. Returns what is wrong, or NULL if the command can run. */
-static const char *find_fault(struct invocation *invocation, struct flag_parse *parse, int argc, char **argv)
+static const char *find_fault(struct invocation *invocation, struct flag_parse *parse)
 {
     const struct command *command = invocation->command;
     size_t taken;
-    if (!flags_parse(parse, argc, argv)) {
-        return parse->error;
-    }
+
     /* Until the command is found, nobody knows which of its own flags take a value. */
     if (find_command(parse->arguments, parse->argument_count, &taken) != command) {
         return "write the flags of a command after its words";
@@ -263,8 +262,10 @@ static enum exit_code run_command(const struct command *command, struct settings
     };
     struct table_view view;
 
-    const char *fault = find_fault(&invocation, &parse, argc, argv);
-    switch_words_warn(&parse, fault == NULL && expects_number(&invocation));
+    const bool is_parsed = flags_parse(&parse, argc, argv);
+    const char *fault = is_parsed ? find_fault(&invocation, &parse) : parse.error;
+    typed_command_begin(&parse);
+    EXIT_TRY(switch_words_check(&parse, is_parsed, fault == NULL && expects_number(&invocation)));
     if (fault != NULL) {
         if (parse.says_values) {
             return report(EXIT_USAGE, "%s", fault);
@@ -334,7 +335,7 @@ static bool wants_version(char *const words[2], int argc, char **argv)
 }
 
 /* In `qvtctl --tls true status`, the word after the switch stands where the command should be. */
-static void warn_of_shared_switches(struct arena *memory, int argc, char **argv)
+static enum exit_code check_shared_switches(struct arena *memory, int argc, char **argv)
 {
     struct settings unused = {0};
     struct flag_parse parse = {
@@ -343,8 +344,9 @@ static void warn_of_shared_switches(struct arena *memory, int argc, char **argv)
         .arguments = command_alloc(memory, (size_t)argc * sizeof(char *)),
     };
 
-    (void)flags_parse(&parse, argc, argv);
-    switch_words_warn(&parse, false);
+    const bool is_parsed = flags_parse(&parse, argc, argv);
+    typed_command_begin(&parse);
+    return switch_words_check(&parse, is_parsed, false);
 }
 
 /* Handles a command line without a command: prints the help or the version, or reports wrong usage. words: what
@@ -368,7 +370,7 @@ static enum exit_code run_without_command(struct arena *memory, char *const word
         return EXIT_DONE;
     }
 
-    warn_of_shared_switches(memory, argc, argv);
+    EXIT_TRY(check_shared_switches(memory, argc, argv));
     describe_unknown_command(words[0], words[1], text);
     return usage_error("", text);
 }

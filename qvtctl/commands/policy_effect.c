@@ -1,8 +1,10 @@
 /* A key does not act if it is in the wrong policy: finds read the policy of their actor type, and the rollout of a
  * service reads that of the service. A key may also come too late, because a rollout keeps most keys from its start.
  *
- * The tracker's lists tell what a name stands for. An unknown name gets no warning, because policies may come before
- * silos. If a list fails, there is no warning either. */
+ * A mode for a service is refused, because its user would rely on it. The other keys get a warning.
+ *
+ * The tracker's lists tell what a name stands for. An unknown name passes, because policies may come before silos. If a
+ * list fails, the keys pass too. */
 #include "qvtctl/commands/policy_effect.h"
 
 #include <string.h>
@@ -164,15 +166,16 @@ static struct names find_meant_services(struct service_lookup *lookup, const cha
     return services;
 }
 
-bool policy_effect_ignores_mode(struct service_lookup *lookup, const policy_message *policy)
+static bool ignores_mode(struct service_lookup *lookup, const char *name, const policy_message *policy)
 {
-    if (policy == NULL || policy->actor_type[0] == '\0') {
-        return false;
-    }
-
     /* A range also sets the mode. */
     const bool sets_mode = (int)policy->mode != COMPATIBILITY_MODE_UNSPECIFIED || policy->range[0] != '\0';
-    return sets_mode && find_meant_types(lookup, policy->actor_type).count > 0;
+    return name[0] != '\0' && sets_mode && find_meant_types(lookup, name).count > 0;
+}
+
+bool policy_effect_ignores_mode(struct service_lookup *lookup, const policy_message *policy)
+{
+    return policy != NULL && ignores_mode(lookup, policy->actor_type, policy);
 }
 
 /* ---- keys in the wrong policy ---- */
@@ -188,18 +191,22 @@ static bool is_key_of_rollouts(const char *path)
     return strstr(path, "rollout.") == path;
 }
 
+enum { KEYS_OF_FINDS, KEYS_OF_ROLLOUTS };
+
 /* Keys that act only in the policy of an actor type, or only in that of a service. */
 static const struct key_group {
     bool (*has_key)(const char *path);
     struct names (*find_meant_names)(struct service_lookup *lookup, const char *name);
     const char *reason;
 } KEY_GROUPS[] = {
-    {is_key_of_finds, find_meant_types, "a find reads the policy of its actor type"},
-    {is_key_of_rollouts, find_meant_services, "a rollout reads the policy of its service"},
+    [KEYS_OF_FINDS] = {is_key_of_finds, find_meant_types, "a find reads the policy of its actor type"},
+    [KEYS_OF_ROLLOUTS] = {is_key_of_rollouts, find_meant_services, "a rollout reads the policy of its service"},
 };
 
-static void warn_of_wrong_policy(struct service_lookup *lookup, const struct policy_change *change,
-                                 const struct policy_write *write, const struct key_group *group)
+/* Says why the group's keys have no effect in this write, and which command would act. NULL: they have an effect, or
+ * the write sets none of them. */
+static const char *describe_wrong_policy(struct service_lookup *lookup, const struct policy_change *change,
+                                         const struct policy_write *write, const struct key_group *group)
 {
     struct shell_line flags = shell_line_new(lookup->session);
     struct names named = {.count = 0};
@@ -212,7 +219,7 @@ static void warn_of_wrong_policy(struct service_lookup *lookup, const struct pol
         }
     }
     if (named.count == 0) {
-        return;
+        return NULL;
     }
 
     /* A range sets the mode only in a policy that has none, and the meant policy may have one. */
@@ -221,19 +228,55 @@ static void warn_of_wrong_policy(struct service_lookup *lookup, const struct pol
     }
 
     const struct names meant = group->find_meant_names(lookup, write->name);
+    if (meant.count == 0) {
+        return NULL;
+    }
+
     struct shell_line advice = shell_line_new(lookup->session);
     for (size_t i = 0; i < meant.count; i++) {
         shell_line_add_command(
             &advice, (struct advice){"policy update", {qvt_slice_text(meant.items[i])}, .more_flags = flags.text});
     }
 
-    if (meant.count > 0) {
-        char key_names[NAMES_TEXT_MAX], meant_names[NAMES_TEXT_MAX];
-        report_notice("warning: setting %s for '%s' has no effect, because %s (%s); run `%s`%s",
+    char key_names[NAMES_TEXT_MAX], meant_names[NAMES_TEXT_MAX];
+    const size_t size = advice.len + 4 * NAMES_TEXT_MAX;
+    char *text = command_alloc(flags.memory, size);
+    (void)utf8_format(text, size, "setting %s for '%s' has no effect, because %s (%s); run `%s`%s",
                       show_names(&named, key_names), UTF8_SHORT_TEXT(write->name), group->reason,
                       show_names(&meant, meant_names), advice.text,
                       meant.has_more ? ", and the same for the others" : "");
+    return text;
+}
+
+/* Whether the user asks for the policy's mode now. An update may only keep an earlier one. A file may repeat the stored
+ * mode, or be an export, which has etags. */
+static bool asks_for_mode(const struct policy_change *change, const struct policy_write *write)
+{
+    const policy_message *policy = write->policy, *stored = policy_find(change->before, write->name);
+    if (change->edit != NULL) {
+        return (policy_edit_names(change->edit, "mode") && (int)policy->mode != COMPATIBILITY_MODE_UNSPECIFIED) ||
+               (policy_edit_names(change->edit, "range") && policy->range[0] != '\0');
     }
+
+    const bool is_stored = stored != NULL && stored->mode == policy->mode && strcmp(stored->range, policy->range) == 0;
+    return !change->is_from_file || (!is_stored && policy->etag[0] == '\0');
+}
+
+enum exit_code policy_effect_check(struct service_lookup *lookup, const struct policy_change *change)
+{
+    for (const struct policy_write *write = change->writes; write < change->writes + change->count; write++) {
+        if (write->policy == NULL || !asks_for_mode(change, write) ||
+            !ignores_mode(lookup, write->name, write->policy)) {
+            continue;
+        }
+
+        /* A name that only resembles a service may be that of an actor type whose silos come later. */
+        if (strcmp(find_service(lookup, write->name), write->name) == 0) {
+            return report(EXIT_USAGE, "nothing was changed: %s",
+                          describe_wrong_policy(lookup, change, write, &KEY_GROUPS[KEYS_OF_FINDS]));
+        }
+    }
+    return EXIT_DONE;
 }
 
 /* ---- keys that come too late ---- */
@@ -275,6 +318,10 @@ static void add_late_keys(struct names *late, struct arena *memory, const struct
     const rollout_policy_message *built_in =
         rollout_has_service(rollout) ? &ROLLOUT_BUILT_IN_SERVICE : &ROLLOUT_BUILT_IN_TYPE;
     const policy_message *kept = resolve_kept_keys(memory, rollout, NULL, NULL, built_in);
+    if ((int)rollout->on_bad_version == BAD_VERSION_ACTION_UNSPECIFIED) { /* a rollout stored by 0.9.0 or earlier */
+        kept->rollout->on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_FREEZE;
+    }
+
     const policy_message *wanted = resolve_kept_keys(memory, NULL, policy_change_result(change, owner),
                                                      policy_change_result(change, ""), built_in);
 
@@ -361,7 +408,10 @@ void policy_effect_warn(struct service_lookup *lookup, const struct policy_chang
     for (size_t i = 0; i < change->count; i++) {
         const struct policy_write *write = &change->writes[i];
         for (size_t j = 0; write->name[0] != '\0' && j < sizeof KEY_GROUPS / sizeof KEY_GROUPS[0]; j++) {
-            warn_of_wrong_policy(lookup, change, write, &KEY_GROUPS[j]);
+            const char *text = describe_wrong_policy(lookup, change, write, &KEY_GROUPS[j]);
+            if (text != NULL) {
+                report_notice("warning: %s", text);
+            }
         }
         touches_rollouts = touches_rollouts || has_rollout_keys(write->policy) ||
                            has_rollout_keys(policy_find(change->before, write->name));

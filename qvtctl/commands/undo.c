@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "qvtctl/commands/all.h"
+#include "qvtctl/commands/policy_effect.h"
 #include "qvtctl/rollout/messages.h"
 #include "json/message.h"
 #include "quark/version/v1/change.fields.h"
@@ -69,11 +70,13 @@ static void add_update(struct shell_line *line, const policy_message *old, const
         line, (struct advice){"policy update", {qvt_slice_text(old->actor_type)}, .more_flags = flags.text});
 }
 
-static void add_to_file(struct arena *memory, policy_list *file, const policy_message *old)
+/* `apply` takes a mode that a service ignores only from an export, which it knows by the etag. */
+static void add_to_file(struct service_lookup *lookup, policy_list *file, const policy_message *old)
 {
+    struct arena *memory = &lookup->session->memory;
     policy_message *copy = command_alloc(memory, sizeof *copy);
     *copy = *old;
-    copy->etag = command_or_empty(NULL);
+    copy->etag = policy_effect_ignores_mode(lookup, old) ? old->etag : command_or_empty(NULL);
     copy->mod_revision = 0;
     policy_mark_for_export(copy);
 
@@ -95,15 +98,16 @@ static void add_apply(struct shell_line *line, const policy_list *file)
 }
 
 /* Several policies come back in one change, because they may depend on each other. */
-static void bring_policies_back(struct shell_line *line, const struct policy_change *change)
+static void bring_policies_back(struct shell_line *line, struct session *session, const struct policy_change *change)
 {
+    struct service_lookup lookup = {.session = session};
     policy_list file;
     quark__version__v1__list_policies_response__init(&file);
 
     for (size_t i = 0; i < change->count; i++) {
         const policy_message *old = policy_find(change->before, change->writes[i].name);
         if (old != NULL && has_changed(line->memory, old, change->writes[i].policy)) {
-            add_to_file(line->memory, &file, old);
+            add_to_file(&lookup, &file, old);
         }
     }
     if (file.n_policies == 0) {
@@ -111,7 +115,7 @@ static void bring_policies_back(struct shell_line *line, const struct policy_cha
     }
 
     const policy_message *old = file.policies[0], *now = policy_change_result(change, old->actor_type);
-    if (file.n_policies > 1 || needs_file(line->memory, old, now)) {
+    if (file.n_policies > 1 || old->etag[0] != '\0' || needs_file(line->memory, old, now)) {
         add_apply(line, &file);
     } else {
         add_update(line, old, now);
@@ -125,12 +129,12 @@ static void delete_if_created(struct shell_line *line, const struct policy_chang
     }
 }
 
-static void undo_policies(struct shell_line *line, const struct policy_change *change)
+static void undo_policies(struct shell_line *line, struct session *session, const struct policy_change *change)
 {
     if (change->before == NULL) {
         return;
     }
-    bring_policies_back(line, change);
+    bring_policies_back(line, session, change);
 
     /* The default goes last, because the others may need its range. */
     for (size_t i = 0; i < change->count; i++) {
@@ -145,7 +149,7 @@ void undo_warn_of_policies(const struct harm_check *check, const struct policy_c
 {
     if (check->count > 0) {
         struct shell_line undo = shell_line_new(check->session);
-        undo_policies(&undo, change);
+        undo_policies(&undo, check->session, change);
         harm_warn(check, &undo);
     }
 }
@@ -322,7 +326,7 @@ static void undo_restored_settings(struct shell_line *line, struct session *sess
     }
 
     bring_scheduling_back(line, &silos);
-    undo_policies(line, &policies);
+    undo_policies(line, session, &policies);
 }
 
 static void undo_restored_builds(struct shell_line *line, struct session *session, const snapshot_message *snapshot)

@@ -24,7 +24,7 @@ public sealed class CutTrackerTests : TwoTrackersTest
         door.Mend();
 
         await Cut(Link, Tracker);
-        await Other.ControlAsync("silo cordon first");
+        await Other.ControlAsync("silo cordon first --yes");
         await Wait.Until(() =>
             watch is { IsLive: true } && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned }
         );
@@ -39,7 +39,7 @@ public sealed class CutTrackerTests : TwoTrackersTest
     public async Task IfAllAreCutTheClientKeepsWhatItKnows()
     {
         await Cut(Link, Tracker);
-        await Other.ControlAsync("silo cordon first");
+        await Other.ControlAsync("silo cordon first --yes");
         using TrackerClient client = Connect(Other.Address);
         await using var watch = new ClusterWatch(client);
         await Wait.Until(() => watch.IsLive && watch.Snapshot?.Silo("first") is { Scheduling: Scheduling.Cordoned });

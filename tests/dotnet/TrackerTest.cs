@@ -31,7 +31,20 @@ public abstract class TrackerTest : IAsyncLifetime
             ActorTypeVersions = { ["Order"] = new() { Version = version } },
         };
 
-    protected Task<string> Qvtctl(string words) => Tracker.ControlAsync(words);
+    /// <summary>Runs qvtctl, and accepts any harm, because the tests cut callers off on purpose.</summary>
+    protected Task<string> Qvtctl(string words)
+    {
+        string[] checkedForHarm =
+        [
+            "silo cordon",
+            "silo stage",
+            "silo uncordon",
+            "floor set",
+            "policy set",
+            "policy delete",
+        ];
+        return Tracker.ControlAsync(checkedForHarm.Any(words.StartsWith) ? $"{words} --yes" : words);
+    }
 
     protected Task StatusShows(string rollout, string text) =>
         Wait.Until(async () => (await Qvtctl($"rollout status {rollout}")).Contains(text), text);

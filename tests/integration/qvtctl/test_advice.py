@@ -47,7 +47,7 @@ class Silos(AdviceCase):
 
     def test_type_closed(self):
         self.reject_a_build()
-        self.do("silo cordon bad a b")
+        self.do("silo cordon bad a b --yes")
         self.follow_to_end("TYPE_CLOSED", cost="no silo takes new actors")
         self.assertNotIn(None, self.caller.next_picks())
         self.assertNotIn("bad", self.caller.picks)
@@ -188,7 +188,7 @@ class LastSilo(AdviceCase):
 
     def test_the_way_back_ends_the_drain_and_an_earlier_cordon(self):
         self.call()
-        self.do("silo cordon a")
+        self.do("silo cordon a --yes")
         self.drain()
         self.expect_way_back("a")
 

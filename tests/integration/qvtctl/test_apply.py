@@ -190,8 +190,9 @@ class PolicySet(ApplyCase):
 
 
 class ModeOfAService(ApplyCase):
-    WARNING = ("qvtctl: warning: setting mode for 'orders' has no effect, because a find reads the policy of its actor type "
-               "(Cart, Order); run `qvtctl policy update Cart --mode backward && qvtctl policy update Order --mode backward`\n")
+    REFUSAL = ("qvtctl: nothing was changed: setting mode for 'orders' has no effect, because a find reads the policy of its "
+               "actor type (Cart, Order); "
+               "run `qvtctl policy update Cart --mode backward && qvtctl policy update Order --mode backward`\n")
 
     def setUp(self):
         super().setUp()
@@ -200,28 +201,43 @@ class ModeOfAService(ApplyCase):
             self.run_ok("silo", "register", f"silo-{port}", "--address", f"127.0.0.1:{port}", "--ttl", "5m",
                         "--service", service, "--build", "b", *(f"--type={name}=1.1.0" for name in types))
 
-    def warnings(self, *words):
+    def warnings(self, *words, expected=DONE):
         code, _, err = qvtctl(*words, environment={"QVT_ENDPOINTS": self.server.grpc})
-        self.assertEqual(DONE, code, err)
+        self.assertEqual(expected, code, err)
         return err
 
-    def test_set_and_apply_warn_and_name_a_command_that_acts(self):
-        file = self.save("policies: [{service: orders, mode: backward}]")
-        for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
-                      ["policy", "set", "orders", "--mode", "backward"]):
-            self.assertEqual(self.WARNING, self.warnings(*words), words)
-        self.assertIn("--range '>=1 <3' --mode range`", self.warnings("policy", "set", "orders", "--range", ">=1 <3"))
+    def store_mode(self):
+        self.server.curl("PUT", "/v1/actor-types/orders/policy", {"policy": {"mode": "COMPATIBILITY_MODE_BACKWARD"}})
 
-        for command in self.WARNING.split("`")[1].split("&&"):
+    def test_each_command_refuses_it_and_names_a_command_that_acts(self):
+        file, before = self.save("policies: [{service: orders, mode: backward}]"), self.revision()
+        for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
+                      ["policy", "set", "orders", "--mode", "backward"], ["policy", "update", "orders", "--mode", "backward"]):
+            self.assertEqual(self.REFUSAL, self.warnings(*words, expected=USAGE), words)
+        refusal = self.warnings("policy", "set", "orders", "--range", ">=1 <3", expected=USAGE)
+        self.assertIn("--range '>=1 <3' --mode range`", refusal)
+        self.assertEqual(before, self.revision())
+
+        for command in self.REFUSAL.split("`")[1].split("&&"):
             self.run_ok(*command.split()[1:])
         self.assertIn("silo-9000", self.run_ok("find", "Cart", "--version", "1.0.0"))
 
     def test_tables_do_not_show_the_mode_but_json_keeps_it(self):
-        self.warnings("policy", "set", "orders", "--mode", "backward")
+        self.store_mode()
 
         for words in (["list"], ["get", "orders"], ["get", "orders", "-o", "wide"]):
             self.assertRegex(self.run_ok("policy", *words), r"(orders|mode) +\(ignored\) ")
         self.assertIn("COMPATIBILITY_MODE_BACKWARD", self.run_ok("policy", "get", "orders", "-o", "json"))
+
+    def test_a_stored_mode_hinders_no_update_and_no_export(self):
+        self.store_mode()
+        self.run_ok("policy", "update", "orders", "--min-ready=3")
+        exported, policies = self.run_ok("policy", "list", "-o", "yaml"), self.policies()
+        self.assertIn("no effect", self.warnings("apply", "-f", self.save("policies: [{service: orders, mode: backward}]")))
+
+        self.run_ok("policy", "update", "orders", "--remove=mode")
+        self.assertIn("no effect", self.warnings("apply", "-f", self.save(exported)))
+        self.assertEqual(policies, self.policies())
 
     def test_modes_that_may_act_get_no_warning(self):
         for name in (["Order"], ["web"], ["unknown"], []):

@@ -67,7 +67,7 @@ class ServedCaller(HarmCase):
 
 
 class Commands(ServedCaller):
-    def test_each_command_asks_a_person_and_tells_a_script_how_to_undo_it(self):
+    def test_each_command_asks_a_person_and_needs_yes_in_a_script_and_tells_how_to_undo_it(self):
         self.script("echo 'policies: [{service: b, inherits: false, rollout: {maxLoad: 3}}]' | qvtctl apply -f -")
         terminal, policies = self.terminal(), self.policies()
 
@@ -79,7 +79,11 @@ class Commands(ServedCaller):
             self.assertIn("code 1", terminal.type("\n"))
             self.assertEqual(revision, self.revision(), words)
 
-            warnings = self.script(f"qvtctl {words}").stderr
+            refusal = self.script(f"qvtctl {words}", REFUSED).stderr
+            self.assertRegex(refusal, f"(?s)checkout.*run `qvtctl {words.split()[0]} .*--yes`")
+            self.assertEqual(revision, self.revision(), words)
+
+            warnings = self.script(f"qvtctl {words} --yes").stderr
             self.assertRegex(warnings, "warning: .*checkout")
             self.assertNotIn("orders-", self.found(), words)
 
@@ -90,20 +94,21 @@ class Commands(ServedCaller):
         self.run_ok("policy", "set", *EVERY_KEY.values(), "--ramp-basis-points=7", "--tolerate-endpoint=/it's")
         policies = self.policies()
 
-        self.follow(self.script("qvtctl policy delete").stderr)
+        self.follow(self.script("qvtctl policy delete --yes").stderr)
         self.assertEqual(policies, self.policies())
 
     def test_only_the_last_silo_is_a_harm_and_a_drain_never_asks(self):
         self.run_ok("silo", "cordon", "orders-1")
-        self.follow(self.script("qvtctl silo update orders-2 --scheduling cordoned").stderr)
-        self.follow(self.script("qvtctl silo stage orders-1 orders-2").stderr)
+        self.follow(self.script("qvtctl silo update orders-2 --scheduling cordoned --yes").stderr)
+        self.follow(self.script("qvtctl silo stage orders-1 orders-2 --yes").stderr)
         self.assertRegex(self.run_ok("silo", "list"), "orders-1 .*CORDONED.*\norders-2 .*SCHEDULABLE")
 
         self.assertNotIn(QUESTION, self.terminal().type("qvtctl silo drain orders-2\n"))
 
-    def test_an_update_needs_a_yes(self):
-        self.assertRegex(self.script("qvtctl policy update --remove mode", REFUSED).stderr, "(?s)checkout.*--yes")
-        self.follow(self.script("qvtctl policy update --remove mode --yes").stderr)
+    def test_the_refusal_has_the_whole_command_and_a_person_may_say_yes(self):
+        refusal = self.script("qvtctl policy update --yes=false --remove mode --why \"it's meant\"", REFUSED).stderr
+        self.follow(self.script(re.search("run `(.*?)`", refusal)[1]).stderr)
+        self.assertIn("it's meant", self.run_ok("audit"))
 
         terminal = self.terminal()
         self.assertIn(QUESTION, terminal.type("qvtctl policy update --remove mode\n"))
@@ -114,34 +119,33 @@ class Commands(ServedCaller):
         for words in ("apply -f qvt.yaml", "snapshot restore old"):
             shown = self.terminal().type(f"qvtctl {words} --dry-run\n")
             self.assertRegex(shown, "warning: .*checkout")
-            self.assertNotRegex(shown, "y/N|undo")
+            self.assertNotRegex(shown, "y/N|to undo")
 
     def test_a_script_in_a_terminal_is_not_asked(self):
         for keys in (f"sh -c '{CUT_OFF}; true'\n", f"{CUT_OFF} | cat\n", "cat qvt.yaml | qvtctl apply -f -\n",
-                     f"{CUT_OFF} & wait\n", f"CI=1 {CUT_OFF}\n", f"{CUT_OFF} -o json\n", f"{CUT_OFF} </dev/null\n",
-                     f"{CUT_OFF} --yes\n"):
+                     f"{CUT_OFF} & wait\n", f"CI=1 {CUT_OFF}\n", f"{CUT_OFF} -o json\n", f"{CUT_OFF} </dev/null\n"):
             shown = self.terminal().type(keys)
             self.assertNotIn(QUESTION, shown)
-            self.follow(shown)
+            self.assertIn("--yes`", shown)
+        self.assertIn("orders-1", self.found())
+
+        self.assertNotIn(QUESTION, self.terminal().type(f"{CUT_OFF} --yes\n"))
 
     def test_pasted_lines_stay_for_the_shell(self):
-        self.follow(self.terminal().type(f"{CUT_OFF}\ntouch whole\n"))
+        self.assertIn("--yes`", self.terminal().type(f"{CUT_OFF}\ntouch whole\n"))
         harness.until((self.file.parent / "whole").exists)
 
         terminal = self.terminal()
-        self.follow(terminal.type(f"{CUT_OFF}\ntouch be"))
+        self.assertIn("--yes`", terminal.type(f"{CUT_OFF}\ntouch be"))
         terminal.type("gun\n")
         harness.until((self.file.parent / "begun").exists)
 
 
 class Minute(ServedCaller):
     def test_without_an_answer_a_command_acts_as_in_a_script(self):
-        updating, setting = self.terminal(), self.terminal()
-        self.assertIn(QUESTION, updating.type("qvtctl policy update --mode patch; echo code $?\n"))
-        self.assertIn(QUESTION, setting.type(f"{CUT_OFF}; echo code $?\n"))
-
-        self.assertRegex(updating.type(""), "(?s)--yes.*code 1")
-        self.assertRegex(setting.type(""), "(?s)warning: .*undo.*code 0")
+        terminal = self.terminal()
+        self.assertIn(QUESTION, terminal.type(f"{CUT_OFF}; echo code $?\n"))
+        self.assertRegex(terminal.type(""), "(?s)--yes.*code 1")
 
 
 class Relay(grpc.GenericRpcHandler):
@@ -205,7 +209,7 @@ class Rollouts(HarmCase):
                             ("policy set orders --steps 100%", ["keepCurrent"]),
                             ("policy update orders --remove steps --keep-current=false", []),
                             ("apply -f qvt.yaml", ["its approval"])):
-            self.assertEqual(lost, re.findall("loses (.*?) during", self.script(f"qvtctl {words}").stderr), words)
+            self.assertEqual(lost, re.findall("loses (.*?) during", self.script(f"qvtctl {words} --yes").stderr), words)
             self.assertEqual("", self.script(guard).stderr)
 
     def test_a_mistyped_release_asks_before_it_starts(self):
@@ -217,7 +221,10 @@ class Rollouts(HarmCase):
         self.assertIn("code 1", terminal.type("n\n"))
         self.assertFalse(started.exists())
 
-        self.assertRegex(self.script(release, REFUSED).stderr, "warning: .*second service.*undo")
+        self.assertRegex(self.script(release, REFUSED).stderr, "(?s)second service.*--start COMMAND --stop COMMAND --yes`")
+        self.assertFalse(started.exists())
+
+        self.assertRegex(self.script(f"{release} --yes", REFUSED).stderr, "warning: .*second service.*undo")
         self.assertTrue(started.exists())
 
     def test_the_undo_of_a_restore_rejects_the_build_again(self):
@@ -226,7 +233,7 @@ class Rollouts(HarmCase):
                     "qvtctl rollout reject orders v2 --why test")
         before = self.found()
 
-        warnings = self.script("qvtctl snapshot restore old --force").stderr
+        warnings = self.script("qvtctl snapshot restore old --force --yes").stderr
         self.assertNotEqual(before, self.found())
         self.follow(warnings)
         self.assertEqual(before, self.found())
@@ -239,7 +246,7 @@ class Rollouts(HarmCase):
                     "qvtctl rollout reject orders v1 --why test")
         before = self.found()
 
-        self.follow(self.script("qvtctl snapshot restore old --force").stderr)
+        self.follow(self.script("qvtctl snapshot restore old --force --yes").stderr)
         self.assertEqual(before, self.found())
 
     def test_steps_in_the_wrong_policy_name_the_right_one(self):

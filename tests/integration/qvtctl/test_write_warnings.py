@@ -28,12 +28,28 @@ class Case(QvtctlTestCase):
 
 
 class Switches(Case):
-    def test_the_word_stays_an_argument_and_gets_a_warning(self):
+    def test_the_word_is_refused(self):
         for value, words in ("true", "true Yes on 1 =true"), ("false", "FALSE n disabled 0"):
             for word in words.split():
-                done = self.run_line(f"policy update --require-comparison {word}")
-                self.assertIn(f"write --require-comparison={value}\n", done.stderr)
-                self.assertIn(f"\n{word} ", done.stdout)
+                done = self.run_line(f"policy update --require-comparison {word}", USAGE)
+                self.assertIn(f"run `qvtctl policy update --require-comparison={value}`", done.stderr)
+        self.assertEqual([], self.server.curl("GET", "/v1/policies").json["policies"])
+
+    def test_the_advised_command_mends_each_switch_and_keeps_the_other_words(self):
+        refusal = self.run_line("""policy update --why "it's off" --keep-current false --no-older yes""", USAGE).stderr
+        self.assert_quiet(refusal.split("`")[1].removeprefix("qvtctl "))
+
+        [entry] = self.run_json("audit")["entries"]
+        policy = entry["after"]["policy"]
+        self.assertEqual(("it's off", True, None), (entry["why"], policy["noOlder"], policy["rollout"].get("keepCurrent")))
+
+    def test_the_advice_repeats_no_secret(self):
+        for line in ("release shop b2 --keep no --start 'deploy --token s3cret' --try http://a:s3cret@shop/",
+                     "silo run --tls no --check 'test s3cret' -- program s3cret",
+                     "policy update --keep-current no --password=s3cret"):
+            refusal = self.run_line(line, USAGE).stderr
+            self.assertIn("=false", refusal)
+            self.assertNotIn("s3cret", refusal)
 
     def test_a_usage_error_shows_the_form_too(self):
         for line, form in (
@@ -48,7 +64,7 @@ class Switches(Case):
         self.assert_quiet("silo list --watch=false --fail-empty=false --tls=false")
         self.assert_quiet("policy update --yes --yes=true --require-comparison=true")
 
-    def test_values_and_intended_arguments_get_no_warning(self):
+    def test_values_and_intended_arguments_pass(self):
         for line in (
             "policy set --yes -- true", "policy set true --yes", "policy set --yes=true true", "policy set --yes --why true",
             "policy set --why --yes true", "floor set Order --yes 0",

@@ -4,6 +4,7 @@ To add an act, write a function with @act. It gets the story (an Operator), dice
 It runs qvtctl with story.command or story.ship. The story checks the calls after each act.
 """
 
+import re
 import time
 
 from random_operator import MISSING_VERSION
@@ -84,7 +85,7 @@ def widen_the_mode(story, _dice, service):
 
     build = story.current(service)
     story.modes[service] = WIDER_MODES[story.modes[service]]
-    story.command("policy", "set", TYPES[service], "--mode", story.modes[service])
+    story.command("policy", "set", TYPES[service], "--mode", story.modes[service], "--yes")
     story.ship(build)
 
 
@@ -107,17 +108,21 @@ def revert(story, dice, service):
 @act(weight=2)
 def roll_back(story, dice, service):
     """If the dry run warns of a missing version, the operator may roll back all the same."""
-    dry_run = story.command("rollout", "rollback", service, "--dry-run", codes=(0, REFUSED, NOT_FOUND))
+    rollback = ["rollout", "rollback", service]
+    dry_run = story.command(*rollback, "--dry-run", codes=(0, REFUSED, NOT_FOUND))
+    if advice := re.search(r"BUILD_NOT_NAMED.*--version (\S+)", dry_run.stdout):
+        rollback.append(f"--version={advice[1]}")
+        dry_run = story.command(*rollback, "--dry-run")
     if dry_run.returncode != 0:
         return
 
     if not MISSING_VERSION.search(dry_run.stdout):
-        story.command("rollout", "rollback", service)
+        story.command(*rollback)
         story.check_calls()
         release_again(story, dice, service)
     elif dice.choice([True, False]):
         with story.announced_outage():
-            story.assertRegex(story.command("rollout", "rollback", service).stdout, MISSING_VERSION)
+            story.assertRegex(story.command(*rollback).stdout, MISSING_VERSION)
             story.go_back_to(story.current(service))
 
 

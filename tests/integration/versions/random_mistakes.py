@@ -52,7 +52,7 @@ class Mistakes:
     def change_policies(self, words):
         before = self.save_policies("last")
         if not self.type(words):
-            self.story.qvtctl("apply", "-f", str(before), "--prune")
+            self.story.qvtctl("apply", "-f", str(before), "--prune", "--yes")
 
     # --- the mistakes
 

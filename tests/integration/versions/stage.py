@@ -115,7 +115,7 @@ class Story(redis_harness.TestCase):
         return self.tracker.curl("GET", f"/v1/{path}", headers=self.tokens.headers("admin")).json
 
     def set_mode(self, mode):
-        self.qvtctl("policy", "set", "--mode", mode)
+        self.qvtctl("policy", "set", "--mode", mode, "--yes")
 
     def begin_release(self, service, build, *flags):
         command = [harness.QVTCTL, "release", service, build, *self.deployer.flags(), "--timeout=25s", *flags]

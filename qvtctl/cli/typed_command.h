@@ -1,0 +1,14 @@
+/* Repeats the user's own command line in a refusal, with the change that would make it work. */
+#ifndef QVT_QVTCTL_CLI_TYPED_COMMAND_H
+#define QVT_QVTCTL_CLI_TYPED_COMMAND_H
+
+#include "qvtctl/cli/flags.h"
+
+/* Call it before the command runs. The parse is borrowed for as long as the command prints advice. */
+void typed_command_begin(const struct flag_parse *parse);
+
+/* Returns the command line in backticks, with this switch turned on. NULL adds no switch. The text lives in the parse's
+ * memory. A URL, a shell command or a program may contain a secret, so a placeholder stands for it. */
+const char *typed_command_with(const char *added_switch);
+
+#endif
