@@ -60,6 +60,23 @@ static bool sync_folder(const char *folder)
     return is_synced;
 }
 
+static bool take_place(const char *temporary, const char *path, const char *keeps_old_as)
+{
+    if (keeps_old_as != NULL && rename(path, keeps_old_as) != 0) {
+        return false;
+    }
+    if (rename(temporary, path) == 0) {
+        return true;
+    }
+
+    const int why = errno;
+    if (keeps_old_as != NULL) {
+        (void)rename(keeps_old_as, path);
+    }
+    errno = why;
+    return false;
+}
+
 bool replace_file(const char *path, const struct new_file *file)
 {
     char temporary[PATH_MAX];
@@ -69,7 +86,7 @@ bool replace_file(const char *path, const struct new_file *file)
     }
 
     const bool is_filled = fill_temporary(descriptor, file);
-    if (close(descriptor) != 0 || !is_filled || rename(temporary, path) != 0) {
+    if (close(descriptor) != 0 || !is_filled || !take_place(temporary, path, file->keeps_old_as)) {
         const int why = errno;
         (void)unlink(temporary);
         errno = why;

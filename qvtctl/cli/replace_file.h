@@ -11,7 +11,8 @@ struct new_file {
     qvt_slice head, body; /* the content; the head may be empty */
     mode_t mode;
     bool ignores_umask;
-    bool is_durable; /* the file and its folder are synced, so the file survives a crash of the machine */
+    bool is_durable;          /* the file and its folder are synced, so the file survives a crash of the machine */
+    const char *keeps_old_as; /* the old file gets this name in the same folder, and replaces what has it; NULL: none */
 };
 
 /* Writes a temporary file beside `path`, and renames it. A symbolic link at `path` is replaced, and not followed. Any

@@ -32,3 +32,14 @@ bool mirror_began_after(const struct mirror *mirror, int64_t time_us)
     }
     return cursor.entry == NULL;
 }
+
+bool mirror_was_lost_or_restored(const struct mirror *mirror)
+{
+    struct audit_cursor cursor = audit_cursor_after(mirror, qvt_slice_make(NULL, 0));
+    for (; cursor.entry != NULL; audit_cursor_advance(&cursor)) {
+        if (cursor.summary.event == LOST_STORE_EVENT || cursor.summary.event == CHANGE_EVENT_SNAPSHOT_RESTORED) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -18,4 +18,7 @@ int64_t mirror_lost_store_us(const struct mirror *mirror, int64_t now_us);
 /* Whether the cluster has no audit entry from this time or before. */
 bool mirror_began_after(const struct mirror *mirror, int64_t time_us);
 
+/* Whether the audit log has a loss or a restore, however long ago. */
+bool mirror_was_lost_or_restored(const struct mirror *mirror);
+
 #endif

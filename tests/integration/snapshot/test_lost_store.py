@@ -65,6 +65,7 @@ class LostDisk(Case):
         register(self.server, "one", held=self.held)
         self.assertTrue(reports_loss(self.server))
 
+        self.file = f"{self.folder}/fresh"
         self.ctl_ok(self.server, "snapshot", "save", self.file)
         self.restore(self.server)
         self.assertFalse(reports_loss(self.server))
@@ -82,6 +83,7 @@ class LostDisk(Case):
             self.assertEqual(3, self.floor(self.server))
 
     def test_a_later_policy_needs_force(self):
+        register(self.server, "one", held=self.held)
         set_policy(self.server, "Order", "MAJOR")
         self.expect_need_of_force()
         self.assertEqual({"Order": "BACKWARD"}, modes(self.server))

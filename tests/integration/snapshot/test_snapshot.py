@@ -67,6 +67,7 @@ class Moves(SnapshotTestCase):
         self.fill(first)
         self.assertEqual(b"saved 6 records of 2 clusters\n", self.ctl_ok(first, "snapshot", "save", self.file))
         self.ctl_ok(second, "snapshot", "restore", self.file)
+        os.remove(self.file)
         self.ctl_ok(second, "snapshot", "save", self.file)
         self.ctl_ok(third, "snapshot", "restore", self.file)
         for server in (second, third):

@@ -82,7 +82,7 @@ typedef struct _quark_version_v1_Ramp {
 typedef struct _quark_version_v1_RolloutPolicy {
     /* Built in: a service takes 5 %, 25 %, 50 % and 100 %, each for 2 minutes, and actor types get no rollout by themselves. */
     pb_callback_t steps;
-    /* Built in: ROLL_BACK for a service, and FREEZE for actor types. */
+    /* Built in: ROLL_BACK. */
     quark_version_v1_BadVersionAction on_bad_version;
     /* Each step waits until both versions have enough calls for a comparison. */
     bool require_comparison;

@@ -158,7 +158,7 @@ struct  Quark__Version__V1__RolloutPolicy
   size_t n_steps;
   Quark__Version__V1__RolloutStep **steps;
   /*
-   * Built in: ROLL_BACK for a service, and FREEZE for actor types.
+   * Built in: ROLL_BACK.
    */
   Quark__Version__V1__BadVersionAction on_bad_version;
   /*
@@ -261,8 +261,8 @@ struct  Quark__Version__V1__Policy
   Quark__Version__V1__Policy__InheritsCase _inherits_case;
   union {
     /*
-     * Each key that `rollout` leaves out comes from the cluster's default. `qvtctl` sets this. Without it, only the steps come from
-     * there, and the other keys are built in. A policy without `rollout` always inherits all keys.
+     * True, or left out of a write: each key that `rollout` lacks comes from the cluster's default. False: only the steps come from
+     * there, and the other keys are built in. A policy without `rollout` always inherits all keys, so its record lacks this field.
      */
     protobuf_c_boolean inherits;
   };

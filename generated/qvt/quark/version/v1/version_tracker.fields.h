@@ -800,6 +800,7 @@ enum {
 enum {
     RESTORE_REPORT_FIELD_CLUSTER = 1,
     RESTORE_REPORT_FIELD_RECORDS = 2,
+    RESTORE_REPORT_FIELD_FOLLOWS_LOSS = 3,
 };
 
 /* quark.version.v1.GetSnapshotRequest */

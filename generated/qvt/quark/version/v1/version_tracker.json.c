@@ -646,6 +646,7 @@ const struct json_message_type quark_version_v1_restored_record_json_type = {
 static const struct json_field quark_version_v1_restore_report_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"records", ",\"records\":", &quark_version_v1_restored_record_json_type, NULL},
+    {"followsLoss", ",\"followsLoss\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_restore_report_json_type = {
     &quark__version__v1__restore_report__descriptor, quark_version_v1_restore_report_fields, false, NULL, NULL};
