@@ -270,23 +270,39 @@ static void add_versions(struct text_table *table, const void *row)
     free(text);
 }
 
-/* The standings of builds come from a second request, which uses this session. */
+/* The names and standings of builds come from a second request, which uses this session. */
 static struct session *list_session;
 static const Quark__Version__V1__ListServicesResponse *services; /* NULL: not known */
 
-static void add_standing(struct text_table *table, const void *row)
+/* NULL: no service lists the silo's build. */
+static const Quark__Version__V1__Build *find_build(const silo_info *silo)
 {
-    const uint64_t key = silo_build_key(row);
-
+    const uint64_t key = silo_build_key(silo);
     for (size_t i = 0; services != NULL && i < services->n_services; i++) {
         for (size_t j = 0; j < services->services[i]->n_builds; j++) {
             if (services->services[i]->builds[j]->key == key) {
-                build_add_standing(table, services->services[i]->builds[j]->standing);
-                return;
+                return services->services[i]->builds[j];
             }
         }
     }
-    table_add_text(table, services == NULL ? "?" : "");
+    return NULL;
+}
+
+static void add_build(struct text_table *table, const void *row)
+{
+    const silo_info *silo = row;
+    const Quark__Version__V1__Build *build = find_build(silo);
+    table_add_text(table, build != NULL && build->name[0] != '\0' ? build->name : silo->build_id);
+}
+
+static void add_standing(struct text_table *table, const void *row)
+{
+    const Quark__Version__V1__Build *build = find_build(row);
+    if (build != NULL) {
+        build_add_standing(table, build->standing);
+    } else {
+        table_add_text(table, services == NULL ? "?" : "");
+    }
 }
 
 /* A terminal has little room, so build and standing replace the heartbeat there if some silo has a service. */
@@ -308,7 +324,7 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
         {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age,
          .views = has_services ? IN_WIDE : IN_TERMINAL | IN_WIDE, .spare = 4},
         {"ZONE", .field = "zone_id", .views = IN_WIDE},
-        {"BUILD", .field = "build_id", .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE, .spare = 1},
+        {"BUILD", .cell = add_build, .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE, .spare = 1},
         {"STANDING", .cell = add_standing, .views = has_services ? IN_TERMINAL : NOWHERE, .spare = 2},
         {"INCARNATION", .field = "incarnation", .views = IN_PLAIN | IN_WIDE},
         {"VERSIONS", .cell = add_versions},

@@ -98,6 +98,19 @@ static const char *advice_for(const qvt_error *error)
     return "";
 }
 
+/* The tracker does not know how the user has reached it, so the commands in its message lack these flags. The flags stand
+ * behind the program's name, because a command may end with "--" and arguments. */
+static void add_message(struct line *line, const char *message)
+{
+    for (const char *found; (found = strstr(message, "`qvtctl ")) != NULL;) {
+        const char *words = found + strlen("`qvtctl");
+        output_escaped(line->file, qvt_slice_make(message, (size_t)(words - message)));
+        output_escaped(line->file, qvt_slice_text(own_advice_reach_flags()));
+        message = words;
+    }
+    output_escaped(line->file, qvt_slice_text(message));
+}
+
 enum exit_code report_error(const qvt_error *error)
 {
     struct line line;
@@ -107,7 +120,8 @@ enum exit_code report_error(const qvt_error *error)
     if (error->reason != NULL) {
         add_escaped(&line, " ", error->reason, "");
     }
-    add_escaped(&line, ": ", error->message[0] != '\0' ? error->message : qvt_status_text(error->status), "");
+    fputs(": ", line.file);
+    add_message(&line, error->message[0] != '\0' ? error->message : qvt_status_text(error->status));
 
     if (error->field[0] != '\0') {
         add_escaped(&line, " (field ", error->field, ")");

@@ -62,12 +62,6 @@ static const char *format_control(struct advice_text *room, const struct draft *
 
 /* ---- a name that fits several builds ---- */
 
-/* The record may lack the name yet, if the tracker has not written it since the other build came. */
-static qvt_slice find_own_name(char room[BUILD_NAME_SIZE], const struct lineup *lineup, const struct build *build)
-{
-    return service_make_unique_name(room, lineup, build) ? qvt_slice_text(room) : service_build_plain_name(build);
-}
-
 static const char *describe_standing(const struct lineup *lineup, const struct build *build)
 {
     if (lineup_is_current(lineup, build)) {
@@ -88,7 +82,7 @@ static void list_builds_called(char out[QVT_ERROR_MESSAGE_MAX], const struct lin
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (service_build_is_called(build, name) && count++ < LISTED_BUILDS_MAX) {
             char room[BUILD_NAME_SIZE];
-            const qvt_slice own = find_own_name(room, lineup, build);
+            const qvt_slice own = service_own_name(room, lineup, build);
             (void)utf8_append(out, QVT_ERROR_MESSAGE_MAX, "%s%.*s (%s)", count == 1 ? "" : ", ", (int)own.len,
                               (const char *)own.data, describe_standing(lineup, build));
         }
@@ -110,14 +104,23 @@ static qvt_status refuse_ambiguous(const struct lineup_edit *service, qvt_slice 
                          UTF8_SHORT(service->owner.name), command, builds);
 }
 
-/* The example for a rejection is the least trusted build that is not rejected yet. The current build serves the
- * actors, so it is never the example. */
+/* A user may paste the example without thought, so a build without actors is the best one. A higher number is better. */
+static int rate_example(const struct lineup *lineup, const struct build *build)
+{
+    if (lineup_is_current(lineup, build)) {
+        return 0;
+    }
+    if (build->standing == STANDING_REJECTED) {
+        return 1; /* the command would change nothing */
+    }
+    return lineup_is_target(lineup, build) ? 2 : 3;
+}
+
 static const struct build *find_example(const struct lineup *lineup, qvt_slice name)
 {
-    const struct build *example = NULL;
+    const struct build *example = service_find_called(lineup, name);
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (service_build_is_called(build, name) && !lineup_is_current(lineup, build) &&
-            (example == NULL || build->standing != STANDING_REJECTED)) {
+        if (service_build_is_called(build, name) && rate_example(lineup, build) > rate_example(lineup, example)) {
             example = build;
         }
     }
@@ -136,7 +139,7 @@ qvt_status naming_check_rejection(const struct lineup_edit *service,
     char example[BUILD_NAME_SIZE];
     const struct advice advice = {
         "rollout reject",
-        .arguments = {service->owner.name, find_own_name(example, lineup, find_example(lineup, name))}};
+        .arguments = {service->owner.name, service_own_name(example, lineup, find_example(lineup, name))}};
     const struct repeated_flags repeated = {.is_gradual = request->gradually, .why = request->why};
 
     struct advice_text command;
@@ -168,7 +171,7 @@ static qvt_status check_name_is_own(const struct rollout_draft *edit, const cont
     char own[BUILD_NAME_SIZE];
     struct advice_text command;
     return refuse_ambiguous(
-        &service, name, format_control(&command, edit->draft, request, find_own_name(own, &service.lineup, target)));
+        &service, name, format_control(&command, edit->draft, request, service_own_name(own, &service.lineup, target)));
 }
 
 /* ---- a command without a name ---- */

@@ -41,7 +41,7 @@ class Case(QvtctlTestCase):
 
     def follow(self, error):
         [command] = re.findall("`qvtctl (.*?)`", error)
-        self.warns(*shlex.split(command))
+        harness.qvtctl(*shlex.split(command), check=True)
 
 
 class TwoBuildsWithOneId(Case):
@@ -54,8 +54,9 @@ class TwoBuildsWithOneId(Case):
     def test_people_see_the_names_and_programs_keep_the_id(self):
         self.assertRegex(self.old, "^latest@[0-9a-f]{6}$")
         self.assertNotEqual(self.old, self.new)
-        for words in (["services"], ["rollout", "status", "shop"], ["rollout", "list"]):
+        for words in (["services"], ["rollout", "status", "shop"], ["rollout", "list"], ["silo", "list", "-o", "wide"]):
             self.assertIn(self.new, self.ctl(*words), words)
+        self.assertIn(f"have the build {self.new}", self.ctl("audit"))
 
         self.assertEqual({"latest"}, {build["buildId"] for build in self.builds().values()})
         self.assertNotIn("latest@", self.server.curl("GET", "/metrics").body)
@@ -83,6 +84,8 @@ class TwoBuildsWithOneId(Case):
     def test_an_advance_needs_the_own_name_after_a_replacement(self):
         self.start("newest", "latest", "1.2.0")
         self.refused("OTHER_TARGET", "rollout", "advance", "shop", "--version", self.new)
+        error = self.refused("AMBIGUOUS_BUILD", "rollout", "reject", "shop", "latest", "--why=test")
+        self.assertIn(f"reject shop {self.new} ", error)
 
         self.follow(self.refused("AMBIGUOUS_BUILD", "rollout", "advance", "shop", "--version=latest"))
         self.assertEqual(1, self.rollout()["step"])
