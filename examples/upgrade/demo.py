@@ -39,10 +39,10 @@ def follow(cluster: Cluster, calls: Calls, is_reached: Callable[[dict[str, Any]]
     while time.monotonic() < deadline:
         answer = cluster.ask("rollout", "status", ACTOR_TYPE)
         rollout = answer["rollout"]
-        share = rollout["steps"][rollout.get("step", 0)]["basisPoints"] / 100
         state = rollout["state"].removeprefix("ROLLOUT_STATE_")
+        share = 0 if state == "ROLLED_BACK" else rollout["steps"][rollout.get("step", 0)]["basisPoints"] / 100
         waits_for = answer.get("progress", {}).get("waitsFor", "")
-        print(f"  {state:<9} {share:3.0f} %  {calls.summary():<45}  {waits_for}", flush=True)
+        print(f"  {state:<11} {share:3.0f} %  {calls.summary():<45}  {waits_for}", flush=True)
         if is_reached(rollout):
             return
         time.sleep(1)

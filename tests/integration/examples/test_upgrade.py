@@ -28,8 +28,8 @@ class Demo(harness.TestCase):
     def test_no_call_fails_and_the_slow_version_is_stopped(self):
         output, _ = self.start().communicate()
         self.assertRegex(output.splitlines()[-1], r"^calls [1-9]\d*, failed 0, wrong version 0$", output)
-        self.assertRegex(output, r"OrderActor +2\.0\.0 +3\.0\.0 +FROZEN")
         self.assertRegex(output, r"OrderActor +2\.0\.0 +3\.0\.0 +ROLLED_BACK")
+        self.assertRegex(output, "OrderActor +SLOWER")
         self.assertEqual(5, len(re.findall(r"^EMPTY$", output, re.MULTILINE)), output)
 
     def test_ctrl_c_ends_everything_that_it_started(self):

@@ -210,13 +210,13 @@ class ModeOfAService(ApplyCase):
         self.server.curl("PUT", "/v1/actor-types/orders/policy", {"policy": {"mode": "COMPATIBILITY_MODE_BACKWARD"}})
 
     def test_each_command_refuses_it_and_names_a_command_that_acts(self):
-        file, before = self.save("policies: [{service: orders, mode: backward}]"), self.revision()
+        file = self.save("policies: [{service: orders, mode: backward}]")
         for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
                       ["policy", "set", "orders", "--mode", "backward"], ["policy", "update", "orders", "--mode", "backward"]):
             self.assertEqual(self.REFUSAL, self.warnings(*words, expected=USAGE), words)
         refusal = self.warnings("policy", "set", "orders", "--range", ">=1 <3", expected=USAGE)
         self.assertIn("--range '>=1 <3' --mode range`", refusal)
-        self.assertEqual(before, self.revision())
+        self.assertEqual({}, self.policies())
 
         for command in self.REFUSAL.split("`")[1].split("&&"):
             self.run_ok(*command.split()[1:])

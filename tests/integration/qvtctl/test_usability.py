@@ -97,7 +97,7 @@ class Lists(QvtctlTestCase):
                         "--type", f"Shop={version}", "--type", "Basket=1.0.0")
         qvtctl("rollout", "rollback", "shop", server=self.server)
         for shown in (self.on_terminal(200, "silo", "list"), self.on_terminal(200, "silo", "list", "--watch", until="web-2:1")):
-            self.assertRegex(shown, r"web-1 .* a1 +PROVEN .*\nweb-2 .* a1 +REJECTED ")
+            self.assertRegex(shown, r"web-1 .* a1@\w{6} +PROVEN .*\nweb-2 .* a1@\w{6} +REJECTED ")
         self.assertNotIn("REJECTED", self.run_ok("silo", "list"))
 
     def test_the_status_begins_with_its_problems_only_on_a_terminal(self):
