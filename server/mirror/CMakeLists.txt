@@ -29,6 +29,7 @@ qvt_library(qvt_mirror
         rollouts/rollout.c
         rollouts/rollout_silos.c
         rollouts/service.c
+        rollouts/service_names.c
         rollouts/type_offers.c
         rollouts/type_rollout.c
         rollouts/type_state.c

@@ -6,6 +6,7 @@
 #include "rules/rollouts/rollout.h"
 #include "server/mirror/rollouts/overlaps.h"
 #include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/service_names.h"
 #include "server/record/message_time.h"
 
 /* ---- counting silos ---- */

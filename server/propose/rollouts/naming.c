@@ -5,6 +5,7 @@
 
 #include "base/shell_word.h"
 #include "base/utf8.h"
+#include "server/mirror/rollouts/service_names.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/rollouts/rollout_action.h"
 

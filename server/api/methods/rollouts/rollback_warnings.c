@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/api/find/demand.h"
+#include "server/mirror/rollouts/service_names.h"
 
 struct rollback {
     const struct mirror *mirror;
