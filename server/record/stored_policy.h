@@ -1,5 +1,6 @@
 /* Completes the policies that were stored by 0.9.0 or earlier. Their records leave `inherits` out if it is false, but a
- * write without that field inherits. So whoever reads such a policy and writes it back needs the explicit value. */
+ * missing field in a write means true. Answers must show the false, or a client that writes the policy back would
+ * change it. */
 #ifndef QVT_SERVER_RECORD_STORED_POLICY_H
 #define QVT_SERVER_RECORD_STORED_POLICY_H
 

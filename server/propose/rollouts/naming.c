@@ -105,7 +105,7 @@ static qvt_status refuse_ambiguous(const struct lineup_edit *service, qvt_slice 
                          UTF8_SHORT(service->owner.name), command, builds);
 }
 
-/* A user may paste the example without thought, so a build without actors is the best one. A higher number is better. */
+/* Users may paste the example as it is, so it should name a build without actors. A higher number is better. */
 static int rate_example(const struct lineup *lineup, const struct build *build)
 {
     if (lineup_is_current(lineup, build)) {
@@ -147,7 +147,7 @@ qvt_status naming_check_rejection(const struct lineup_edit *service,
     return refuse_ambiguous(service, name, format_command(&command, service->draft, advice, repeated));
 }
 
-/* The request's condition is met already. But one such as "*" fits every rollout. */
+/* Whether `if_match` names this rollout's etag. The condition "*" does not count, because every rollout meets it. */
 static bool has_etag(const control_request *request, const rollout_message *rollout)
 {
     return strstr(request->if_match, rollout->etag) != NULL;
