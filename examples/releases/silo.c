@@ -126,6 +126,13 @@ static uint16_t bind_somewhere(int inbox)
     return is_bound ? ntohs(here.sin_port) : 0;
 }
 
+/* The sender of this demo expects no answer, so it does not repeat a message whose actor has moved. */
+static void drop_message(void *data, const qvt_returned_message *message)
+{
+    (void)data;
+    (void)message;
+}
+
 static qvt_silo *start_silo(const char *silo_id, const qvt_actor_version offered[2], uint16_t port)
 {
     const qvt_homed_type type = {
@@ -133,6 +140,7 @@ static qvt_silo *start_silo(const char *silo_id, const qvt_actor_version offered
     qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
     homes.types = &type;
     homes.type_count = 1;
+    homes.on_returned = drop_message;
 
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = silo_id;

@@ -52,6 +52,11 @@ bool command_uses_tls(const struct settings *settings)
            settings->tls_server_name != NULL;
 }
 
+qvt_status command_check_endpoints(const struct settings *settings, qvt_error *error)
+{
+    return settings->has_endpoints ? QVT_OK : environment_check_near_miss(error);
+}
+
 uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise)
 {
     return duration != NULL ? (uint32_t)(duration->seconds * 1000 + duration->nanos / 1000000) : otherwise;

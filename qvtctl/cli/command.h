@@ -41,7 +41,8 @@ enum exit_code {
 
 /* Flags that every command has. */
 struct settings {
-    char *endpoints; /* "HOST:PORT,HOST:PORT" */
+    char *endpoints;    /* "HOST:PORT,HOST:PORT" */
+    bool has_endpoints; /* --endpoint or QVT_ENDPOINTS has set them */
     char *cluster;
     char *output;
     char *token_file; /* NULL: what the environment says */
@@ -130,6 +131,9 @@ extern const struct flag command_audit_flags[];
 
 /* Whether the tracker is reached over TLS. */
 bool command_uses_tls(const struct settings *settings);
+
+/* INVALID_ARGUMENT: the endpoint is the default one only because the name of QVT_ENDPOINTS was mistyped. */
+QVT_MUST_CHECK qvt_status command_check_endpoints(const struct settings *settings, qvt_error *error);
 
 /* The value of a flag for a duration, or `otherwise` if the flag was not given. */
 uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise);

@@ -7,6 +7,7 @@
 #include "base/trim.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/request.h"
+#include "rules/cluster_name.h"
 
 static void read_endpoints(qvt_client_options *options, struct arena *memory, const char *list)
 {
@@ -36,7 +37,7 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
     if (out->endpoint_count == 0) {
         return report(EXIT_USAGE, "--endpoint is empty");
     }
-    if (check_token(settings, &error) != QVT_OK) {
+    if (command_check_endpoints(settings, &error) != QVT_OK || check_token(settings, &error) != QVT_OK) {
         (void)report_error(&error);
         return EXIT_USAGE;
     }
@@ -45,7 +46,8 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
         return report(EXIT_USAGE, "%s", error.message);
     }
 
-    out->cluster = settings->cluster;
+    out->cluster = cluster_name_or_default(settings->cluster); /* libqvt would replace an empty name by QVT_CLUSTER */
+    out->without_local_tracker = true;
     out->default_timeout_ms = command_milliseconds(settings->timeout, 0);
     out->token_file = settings->token_file != NULL ? settings->token_file : settings->environment->token_file;
     out->token = out->token_file == NULL ? settings->environment->token : NULL;

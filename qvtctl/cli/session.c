@@ -58,6 +58,7 @@ static qvt_status add_channels(struct session *session, qvt_rpc_channel_options 
     if (count == 0) {
         return qvt_error_field(error, "endpoint", "no endpoint given");
     }
+    QVT_TRY(command_check_endpoints(session->settings, error));
 
     const uint32_t timeout_ms = command_milliseconds(session->settings->timeout, 0);
     if (timeout_ms > 0) {

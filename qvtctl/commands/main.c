@@ -31,9 +31,7 @@ static void warn_of_unknown(void)
 {
     qvt_slice name;
     for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
-        if (!environment_is_variable(name)) {
-            report_notice("warning: unknown variable %s is ignored", UTF8_SHORT(name));
-        }
+        report_notice("warning: unknown variable %s is ignored", UTF8_SHORT(name));
     }
 }
 
@@ -290,6 +288,7 @@ static enum exit_code run_command(const struct command *command, struct settings
 
     (void)table_set_view(view);
     choose_cluster(command, &parse, settings);
+    settings->has_endpoints = flags_is_given(&parse, "--endpoint") || settings->environment->endpoints != NULL;
     settings->has_timeout = flags_is_given(&parse, "--timeout");
     warn_of_odd_ends(&invocation);
 

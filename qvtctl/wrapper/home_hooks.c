@@ -29,6 +29,12 @@ static void end(qvt_homed_actor *actor)
     (void)actor;
 }
 
+static void on_returned(void *data, const qvt_returned_message *message)
+{
+    (void)data;
+    (void)message;
+}
+
 static void on_held(void *data, const qvt_held_slots *held)
 {
     const struct home_hooks *hooks = data;
@@ -73,6 +79,7 @@ qvt_homes_options home_hooks_make_options(struct arena *memory, const qvt_silo_o
 
     options.types = types;
     options.type_count = silo->version_count;
+    options.on_returned = on_returned;
     options.on_held = on_held;
     options.data = hooks;
     if (hooks->handover != NULL) {

@@ -64,9 +64,10 @@ typedef struct qvt_client_options {
     uint32_t size;                /* sizeof this struct */
     const char *const *endpoints; /* "HOST:PORT" each, tried in order; http:// or dns:/// may stand in front. If you
                                    * give none, the library takes those in $QVT_ENDPOINTS, separated by commas. If that
-                                   * is not set either, the local tracker answers */
+                                   * is not set either, the local tracker answers. A silo with homes takes the local
+                                   * tracker only if the one endpoint is "local" */
     size_t endpoint_count;
-    const char *cluster;         /* NULL: "default" */
+    const char *cluster;         /* NULL or "": $QVT_CLUSTER, else "default" */
     uint32_t default_timeout_ms; /* for calls without a timeout of their own; default 5000 */
     uint32_t reconnect_max_ms;   /* longest pause between attempts to connect, register or watch; default 10000 */
     /* Called when the silo's state changed. why is the reason, or NULL. May be NULL. Background thread. */
@@ -112,7 +113,7 @@ typedef struct qvt_client_options {
      * qvt_client_set_empty. A qvt_silo does this by itself. NONE: the silo goes back to work. May be NULL. Background
      * thread. */
     void (*on_drain)(void *data, qvt_drain_phase phase, uint32_t left_ms);
-    bool without_local_tracker; /* true: if no tracker is named, qvt_client_new fails */
+    bool without_local_tracker; /* true: qvt_client_new fails instead of taking the local tracker */
     /* A file whose first line is the token. It counts if token is NULL, and comes before the variables. The client
      * reads it again when it changes. May be NULL. */
     const char *token_file;
@@ -179,8 +180,8 @@ typedef struct qvt_call_options {
 
 /* Makes a client and starts its thread. The client connects by itself, even if the tracker starts later. All options
  * are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
- *   INVALID_ARGUMENT for a bad endpoint, cluster or size, NO_MEMORY, UNAVAILABLE without threads, file descriptors or
- *   getrandom. */
+ *   INVALID_ARGUMENT for a bad endpoint, cluster or size, or if no endpoint is given while a variable such as
+ *   QVT_ENDPOINT is set. NO_MEMORY. UNAVAILABLE without threads, file descriptors or getrandom. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error);
 
 /* Frees the client. NULL is fine. Results of earlier calls stay valid.

@@ -148,7 +148,7 @@ typedef struct qvt_homes_options {
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
     size_t type_count;
     /* Gets each message that handle does not get here, in order. If a message has travelled, sending it again may
-     * deliver it twice. Runs inside qvt_silo_post or qvt_silo_work. NULL: such messages are dropped without notice. */
+     * deliver it twice. Runs inside qvt_silo_post or qvt_silo_work. Required: without it, qvt_silo_start fails. */
     void (*on_returned)(void *data, const qvt_returned_message *message);
     /* Called for each step of a move, before another process learns of it. May be NULL. Background thread. */
     void (*on_move)(void *data, const qvt_move *move);

@@ -134,7 +134,8 @@ typedef struct qvt_life_options {
  * another process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker
  * refuses the silo later, the silo ends, and the log says why. qvt_silo_phase tells whether it is ACTIVE. Options are
  * copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
- *   INVALID_ARGUMENT, ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
+ *   INVALID_ARGUMENT, also for homes without on_returned or without a named tracker,
+ *   ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
  *   UNAUTHENTICATED and PERMISSION_DENIED if the tracker does not accept the caller,
  *   FAILED_PRECONDITION if another silo of this process handles signals, NO_MEMORY, UNAVAILABLE without threads,
  *   file descriptors or getrandom. */

@@ -32,6 +32,7 @@ struct qvt_silo;
 struct qvt_client {
     struct qvt_client_options options; /* its endpoints and cluster point to the caller's memory: do not read them */
     char *cluster;
+    bool has_named_tracker; /* the options or QVT_ENDPOINTS name endpoints or the local tracker */
     struct loop loop;
     struct facts facts;
     qvt_rpc_runtime *runtime;
@@ -100,8 +101,8 @@ void log_line(qvt_client *client, qvt_log_level level, const char *text);
  * while it runs. */
 void log_forget(qvt_client *client);
 
-/* Logs each variable that looks like one of libqvt, but is not. cluster: the one that the client joins. Any thread. */
-void log_misspelt_variables(qvt_client *client, const char *cluster);
+/* Logs each variable that looks like one of libqvt, but is not. Any thread. */
+void log_misspelt_variables(qvt_client *client);
 
 /* Logs a warning if the name has blanks or quotes at its ends. service may be NULL. Any thread. */
 void log_odd_service(qvt_client *client, const char *service);

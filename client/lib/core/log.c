@@ -88,21 +88,15 @@ struct log log_of(qvt_client *client)
     return (struct log){.level = LOG_DEBUG, .format = LOG_TEXT, .sink = post_line, .data = client};
 }
 
-void log_misspelt_variables(qvt_client *client, const char *cluster)
+void log_misspelt_variables(qvt_client *client)
 {
-    static const char EVENT[] = "unknown variable is ignored";
     const struct log log = log_of(client);
     qvt_slice name;
 
     for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
-        if (qvt_slice_equal(name, qvt_slice_text(ENVIRONMENT_CLUSTER))) {
-            log_write(
-                &log, LOG_WARN, EVENT, log_slice("name", name), log_text("cluster", cluster),
-                log_text("message", "the program joins this cluster; for another, set qvt_client_options.cluster"));
-        } else {
-            log_write(&log, LOG_WARN, EVENT, log_slice("name", name),
-                      log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_TOKEN, QVT_TOKEN_FILE and QVT_CLIENT_TLS*"));
-        }
+        log_write(&log, LOG_WARN, "unknown variable is ignored", log_slice("name", name),
+                  log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_CLUSTER, QVT_TOKEN, QVT_TOKEN_FILE and "
+                                      "QVT_CLIENT_TLS*"));
     }
 }
 

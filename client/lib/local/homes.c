@@ -9,8 +9,9 @@ qvt_status local_homes_take(struct local_cluster *cluster, const qvt_homes_optio
     }
     local_unlock();
     if (!is_free) {
-        return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
-                             "the local tracker gives homes to one silo only; for several, set QVT_ENDPOINTS");
+        return qvt_error_set(
+            error, QVT_FAILED_PRECONDITION, NULL,
+            "the local tracker gives homes to one silo only; for several, set QVT_ENDPOINTS to HOST:PORT");
     }
     return QVT_OK;
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 enum { SILOS_MAX = 128, WORKERS = 2, ACTORS = 100000, SLOTS = 1024, ID_BYTES = 24, BURST_MS = 10 };
 #define ZIPF_EXPONENT 0.8
@@ -89,6 +90,7 @@ static void start_silo(unsigned major)
     snprintf(text, sizeof text, "%u.0.0", major);
     client.endpoints = &endpoint, client.endpoint_count = 1, client.on_log = log_errors;
     who.silo_id = id, who.address = "127.0.0.1", who.port = next + 1, who.versions = &version, who.version_count = 1;
+    homes.on_returned = ignore_returned;
     homes.types = &type, homes.type_count = 1, homes.on_move = count_move;
     life.client = &client, life.silo = &who, life.homes = &homes, life.ignores_signals = true;
     require(qvt_silo_start(&silos[next], &life, &error) == QVT_OK, error.message);

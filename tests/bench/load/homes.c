@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 enum { SILOS_MAX = 256, SLOTS = 1024, STATE_BYTES = 4096, IDS = 10000, ID_BYTES = 24, PATIENCE_S = 300 };
 
@@ -89,6 +90,7 @@ static void start_silo(unsigned number)
     snprintf(id, sizeof id, "silo-%u", number);
     client.endpoints = &endpoint, client.endpoint_count = 1, client.on_log = log_errors;
     who.silo_id = id, who.address = "127.0.0.1", who.port = number + 1, who.versions = &version, who.version_count = 1;
+    homes.on_returned = ignore_returned;
     homes.types = &type, homes.type_count = 1;
     life.client = &client, life.silo = &who, life.homes = &homes, life.ignores_signals = true;
     require(qvt_silo_start(&silos[number], &life, &error) == QVT_OK, error.message);

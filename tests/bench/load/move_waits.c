@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 enum { SLOTS = 1024, WORKERS = 4, STORAGE_MS = 2, PROBES = 32, ID_BYTES = 24, PATIENCE_S = 300 };
 enum { FIREWALL_HOLDERS = 3, FIREWALL_S = 15, FIND_MS = 5000, NOTICED_MS = 100 };
@@ -110,6 +111,7 @@ static qvt_silo *start_silo(uint32_t peer_port)
     snprintf(id, sizeof id, "silo-%u", ++number);
     client.endpoints = endpoints, client.endpoint_count = 1, client.on_log = log_errors;
     who.silo_id = id, who.address = "127.0.0.1", who.port = number, who.versions = &version, who.version_count = 1;
+    homes.on_returned = ignore_returned;
     homes.types = &type, homes.type_count = 1, homes.peer_port = peer_port;
     life.client = &client, life.silo = &who, life.homes = &homes, life.ignores_signals = true;
     life.deadline_ms = PATIENCE_S * 1000;

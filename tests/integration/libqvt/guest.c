@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 static const qvt_actor_version CART = {.actor_type = "Cart", .version = "1.0.0"};
 
@@ -248,6 +249,7 @@ static void start_homed_silo(void (*on_held)(void *data, const qvt_held_slots *h
 {
     static const qvt_homed_type type = {"Cart", QVT_WITHOUT_LEASE_STOP, restore, handle, save, end};
     static qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    homes.on_returned = ignore_returned;
     homes.types = &type;
     homes.type_count = 1;
     homes.on_held = on_held;

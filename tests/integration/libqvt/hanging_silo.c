@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 static qvt_status hang(void)
 {
@@ -83,6 +84,7 @@ int main(void)
     qvt_silo *silo;
     who.silo_id = "new", who.address = "127.0.0.1", who.port = 11111, who.lease_ttl_ms = 2000, who.hang_ms = 500;
     who.versions = &version, who.version_count = 1;
+    homes.on_returned = ignore_returned;
     homes.types = &type, homes.type_count = 1;
     life.silo = &who, life.homes = &homes;
     if (qvt_activity_new(&life.activity, NULL) != QVT_OK || qvt_silo_start(&silo, &life, NULL) != QVT_OK ||

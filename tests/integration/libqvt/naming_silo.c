@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "qvt/qvt.h"
+#include "tests/support/returned.h"
 
 static bool is_bad;
 
@@ -62,6 +63,7 @@ int main(int argc, char **argv)
     is_bad = strcmp(argv[1], "bad") == 0;
     who.silo_id = who.build_id = argv[1], who.service = "shop", who.address = "127.0.0.1";
     who.port = is_bad ? 11112 : 11111, who.versions = &version, who.version_count = 1;
+    homes.on_returned = ignore_returned;
     homes.types = &type, homes.type_count = 1;
     life.silo = &who, life.homes = is_homed ? &homes : NULL;
     if (qvt_silo_start(&silo, &life, NULL) != QVT_OK || (is_homed && pthread_create(&thread, NULL, work, silo) != 0)) {

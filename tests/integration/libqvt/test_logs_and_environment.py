@@ -70,8 +70,25 @@ class LogsAndEnvironment(harness.TestCase):
     def test_it_names_a_misspelt_variable_also_if_the_start_fails(self):
         self.reads(self.silo(QVT_ENDPOINTS="localhost", QVT_TOKENFILE="token"), "is ignored", "name=QVT_TOKENFILE")
 
-    def test_it_names_the_cluster_that_it_joins_in_spite_of_the_variable(self):
-        self.reads(self.silo(QVT_CLUSTER="blue"), "is ignored", "name=QVT_CLUSTER", "cluster=default")
+    def test_it_joins_the_cluster_of_the_variable(self):
+        server = self.serve(long_leases=False)
+        self.reads(self.silo("staged", QVT_ENDPOINTS=server.grpc, QVT_CLUSTER=' "blue"\r'), "silo registered")
+        listed = {cluster: harness.qvtctl("silo", "list", "-o", "name", "--cluster", cluster, "--endpoint", server.grpc).stdout
+                  for cluster in ("blue", "default")}
+        self.assertEqual({"blue": "staged\n", "default": ""}, listed)
+
+    def test_it_refuses_a_cluster_name_that_no_tracker_accepts(self):
+        self.reads(self.silo(QVT_CLUSTER="two words"), "QVT_CLUSTER")
+
+    def test_it_refuses_the_local_tracker_if_the_name_of_the_variable_is_mistyped(self):
+        for name in "QVT_ENDPOINT", "QVT_END_POINTS", "qvt_endpoints", "QTV_ENDPOINTS":
+            with self.subTest(name):
+                silo = self.silo(**{name: "127.0.0.1:1"}, QVT_ENDPOINTS="")
+                self.reads(silo, f"{name} is set", "rename the variable to QVT_ENDPOINTS")
+                self.assertEqual(1, silo.process.wait(harness.PATIENCE_S))
+
+    def test_a_mistyped_variable_beside_the_right_one_is_only_logged(self):
+        self.reads(self.silo(QVT_ENDPOINT="127.0.0.1:1", QVT_ENDPOINTS="local"), "local_tracker")
 
     def test_tls_and_a_token_come_from_the_environment(self):
         authority = Authority(self.folder, "Test authority")

@@ -549,6 +549,18 @@ class Failures(QvtctlTestCase):
             code, _, err = qvtctl("status", "--endpoint", self.server.grpc, environment={name: "x"})
             self.assertEqual((DONE, f"qvtctl: warning: unknown variable {name} is ignored\n"), (code, err))
 
+    def test_a_mistyped_variable_for_the_endpoints_does_not_lead_to_the_default_tracker(self):
+        mistyped = {"QVT_ENDPOINT": self.server.grpc, "QVT_ENDPOINTS": ""}
+        for line in "status", "silo run --port 1 --service a --build 1 -- true":
+            code, _, err = qvtctl(*line.split(), environment=mistyped)
+            self.assertEqual(USAGE, code)
+            self.assertIn("QVT_ENDPOINT is set, but QVT_ENDPOINTS names no tracker", err)
+
+    def test_the_wrapper_never_takes_the_local_tracker(self):
+        code, _, err = qvtctl(*"silo run --port 1 --service a --build 1 -- true".split(), environment={"QVT_ENDPOINTS": "local"})
+        self.assertEqual(USAGE, code)
+        self.assertIn("HOST:PORT", err)
+
     def test_a_secret_in_a_wrong_place_is_not_repeated(self):
         token = "qvt_0123456789abcdef_" + "5ec2e7" * 10 + "abcd"
         for words in (["status", token], ["status", f"--token={token}"], ["silo", "list", "--label", f"={token}"], [token],

@@ -5,7 +5,7 @@
  * registration a new watch brings the records of slots and of other silos. A timer runs host_advance, and sends the
  * ends of moves to the tracker.
  *
- * The start fails if the options are wrong or the silo cannot listen. If EndMoves fails, that is only logged, because
+ * The start fails if the options are wrong, if nobody has named a tracker, or if the silo cannot listen. If EndMoves fails, that is only logged, because
  * the host repeats it. */
 #include "client/lib/host/homes/homes.h"
 
@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/environment.h"
 #include "base/wire.h"
 #include "client/lib/codec/pack.h"
 #include "client/lib/codec/field_tables.h"
@@ -633,6 +634,23 @@ static qvt_status open_lock_file(struct homes *homes, qvt_error *error)
     return QVT_OK;
 }
 
+/* Refuses a silo that would lose messages, or run an actor that another process runs too. */
+static qvt_status check_setup(const struct homes *homes, qvt_error *error)
+{
+    if (homes->options.on_returned == NULL) {
+        return qvt_error_field(error, "on_returned",
+                               "qvt_homes_options.on_returned is missing, so messages for the actors of other silos "
+                               "would be lost: set it to a function that forwards or refuses these messages");
+    }
+    if (!homes->client->has_named_tracker) {
+        return qvt_error_field(error, "endpoints",
+                               "no tracker is named, so each process with homes would run all actors: set "
+                               "QVT_ENDPOINTS to HOST:PORT, or to " ENVIRONMENT_LOCAL_TRACKER
+                               " if this process is the only silo");
+    }
+    return QVT_OK;
+}
+
 qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_options *given,
                        const struct silo_copy *silo, qvt_error *error)
 {
@@ -655,6 +673,7 @@ qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_o
     }
 
     *out = homes;
+    QVT_TRY(check_setup(homes, error));
     QVT_TRY(open_lock_file(homes, error));
     return open_homes(homes, silo->options.address, error);
 }

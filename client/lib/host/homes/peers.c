@@ -151,9 +151,6 @@ void peers_give_back(void *data, const qvt_returned_message *message, uint64_t h
     struct homes *homes = data;
     qvt_returned_message returned = *message;
     qvt_found_silo found;
-    if (homes->options.on_returned == NULL) {
-        return;
-    }
 
     struct cached_silo *silo = NULL;
     pthread_mutex_lock(&homes->peers_lock);

@@ -10,6 +10,7 @@
 #include "client/lib/host/homes/identity.h"
 #include "client/lib/host/homes/homes.h"
 #include "client/lib/host/life/life.h"
+#include "tests/support/returned.h"
 #include "tests/support/suite.h"
 
 enum { WORKERS = 4, MESSAGES = 2000 };
@@ -57,12 +58,11 @@ static void on_log(void *data, qvt_log_level level, const char *line)
     }
 }
 
-static qvt_status start(qvt_silo **out, const qvt_homes_options *homes, qvt_error *error)
+static qvt_status start_with(qvt_silo **out, const qvt_homes_options *homes, qvt_error *error)
 {
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     qvt_client_options client = QVT_CLIENT_OPTIONS_INIT;
-    unsetenv("QVT_ENDPOINTS");
     client.on_log = on_log;
     life.client = &client;
     who.silo_id = "counters";
@@ -73,6 +73,49 @@ static qvt_status start(qvt_silo **out, const qvt_homes_options *homes, qvt_erro
     life.ignores_signals = true;
     life.start_timeout_ms = 60000;
     return qvt_silo_start(out, &life, error);
+}
+
+/* given may be NULL. */
+static qvt_status start(qvt_silo **out, const qvt_homes_options *given, qvt_error *error)
+{
+    qvt_homes_options homes = given != NULL ? *given : (qvt_homes_options)QVT_HOMES_OPTIONS_INIT;
+    homes.on_returned = ignore_returned;
+    setenv("QVT_ENDPOINTS", "local", 1);
+    return start_with(out, &homes, error);
+}
+
+static void silo_without_on_returned_is_refused(void)
+{
+    const qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    qvt_silo *silo;
+    qvt_error error;
+    setenv("QVT_ENDPOINTS", "local", 1);
+
+    EXPECT_EQUAL(start_with(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "on_returned");
+    EXPECT_EQUAL(start_with(&silo, NULL, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "on_returned");
+}
+
+static void silo_takes_the_local_tracker_only_by_name(void)
+{
+    qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    qvt_silo *silo;
+    qvt_error error;
+    homes.on_returned = ignore_returned;
+
+    unsetenv("QVT_ENDPOINTS");
+    EXPECT_EQUAL(start_with(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "set QVT_ENDPOINTS to HOST:PORT, or to local"));
+
+    setenv("QVT_ENDPOINTS", " , ", 1);
+    EXPECT_EQUAL(start_with(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "endpoints");
+
+    setenv("QVT_ENDPOINTS", " \"local\"\r", 1);
+    EXPECT_EQUAL_FATAL(start_with(&silo, &homes, &error), QVT_OK);
+    CU_ASSERT(qvt_client_is_local(qvt_silo_client(silo)));
+    qvt_silo_free(silo);
 }
 
 static void *work(void *silo)
@@ -242,7 +285,9 @@ static void silo_copies_the_path_of_its_lock_file(void)
     EXPECT_EQUAL(unlink(path), 0);
 }
 
-SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),
+SUITE_MAIN("client/homes", SUITE_CASE(silo_without_on_returned_is_refused),
+           SUITE_CASE(silo_takes_the_local_tracker_only_by_name),
+           SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),
            SUITE_CASE(last_save_that_fails_is_logged),
            SUITE_CASE(find_says_that_the_home_is_here_if_its_version_serves),
            SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(silo_cannot_drop_a_homed_type),
