@@ -332,7 +332,8 @@ func main() {
 	check(s.calls.serve(func() error { return nil })) // a real silo does this for each call to an actor
 	s.keepLease(ctx)
 
-	stop() // a second signal ends the process at once
+	// One stop often arrives twice, for example through a start script. Only a later signal ends the process at once.
+	time.AfterFunc(time.Second, stop)
 	s.drain()
 	check(s.leave())
 	fmt.Println("left")

@@ -217,10 +217,12 @@ async function leave() {
 }
 
 async function main() {
-  // A second signal ends the process at once.
+  // One stop often arrives twice, for example through a start script. Only a later signal ends the process at once.
   const stop = new AbortController();
-  process.once('SIGTERM', () => stop.abort());
-  process.once('SIGINT', () => stop.abort());
+  for (const signal of ['SIGTERM', 'SIGINT']) {
+    process.on(signal, () => stop.abort());
+    stop.signal.addEventListener('abort', () => setTimeout(() => process.removeAllListeners(signal), 1000));
+  }
 
   turn();
   await register();

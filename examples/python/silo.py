@@ -254,8 +254,15 @@ def main():
         sys.exit(__doc__.splitlines()[2])
     silo = Silo(sys.argv[1], sys.argv[2], int(sys.argv[3]))
 
+    signalled_at = []
+
     def stop(number, _):
-        signal.signal(number, signal.SIG_DFL)  # a second signal ends the process at once
+        # One stop often arrives twice, for example through a start script. Only a later signal ends the process at once.
+        signalled_at.append(time.monotonic())
+        if signalled_at[-1] - signalled_at[0] >= 1:
+            signal.signal(number, signal.SIG_DFL)
+            signal.raise_signal(number)
+
         # In a thread: a handler may interrupt wait() while that holds the lock which set() needs.
         threading.Thread(target=silo.stopping.set).start()
 

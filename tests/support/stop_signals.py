@@ -19,6 +19,13 @@ def outlast_repeats() -> None:
     time.sleep(REPEAT_S)
 
 
+def send_twice(process: "subprocess.Popen[Any]", number: int) -> None:
+    """Sends the signal again when a program in a slow language has had time to handle the first one."""
+    process.send_signal(number)
+    time.sleep(0.1)
+    process.send_signal(number)
+
+
 def is_pending(pid: int, number: int) -> bool:
     masks = re.findall(r"(?m)^ShdPnd:\s+(\w+)$", Path(f"/proc/{pid}/status").read_text())
     return bool(int(masks[0], 16) >> (number - 1) & 1)

@@ -11,6 +11,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import example_calls  # noqa: E402
 import harness  # noqa: E402
+import stop_signals  # noqa: E402
 
 
 class HelloSilo(harness.TestCase):
@@ -71,7 +72,7 @@ class Silos(harness.TestCase):
         return messages.SiloStatus.Name(silo.status), dict(silo.actor_type_versions)
 
     def leave(self, server, silo, silo_id):
-        silo.process.send_signal(signal.SIGTERM)
+        stop_signals.send_twice(silo.process, signal.SIGTERM)
         self.assertEqual(0, silo.process.wait(harness.PATIENCE_S))
         self.assertEqual("SILO_STATUS_DEAD", self.status(server, silo_id)[0])
 

@@ -15,6 +15,7 @@ import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
 import harness  # noqa: E402
+import stop_signals  # noqa: E402
 from stock_clients import install_node_modules  # noqa: E402
 
 PATIENCE_S = 60
@@ -55,7 +56,7 @@ class NodeClient(harness.TestCase):
         with harness.LineStream(process) as lines:
             self.assertEqual("found node-1 2.1.0 127.0.0.1:11113", lines.read_line(PATIENCE_S))
             example_calls.expect_one_call(server)
-            process.send_signal(signal.SIGTERM)
+            stop_signals.send_twice(process, signal.SIGTERM)
             while (line := lines.read_line(PATIENCE_S)) != "left":
                 self.assertEqual("changed node-1", line)  # its watch shows its own drain
             self.assertEqual(0, process.wait(PATIENCE_S))

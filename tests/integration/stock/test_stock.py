@@ -7,6 +7,7 @@ usage: test_stock.py BUILD-DIR [TEST...]    BUILD-DIR: where the compiled client
 
 import gzip
 import re
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -20,6 +21,7 @@ import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
 import harness  # noqa: E402
+import stop_signals  # noqa: E402
 from stock_clients import OURS, build_go, is_fresh, protoc, run  # noqa: E402
 
 GOOGLEAPIS = Path("/usr/share/gocode/src/google.golang.org/genproto/googleapis/api/annotations")
@@ -110,7 +112,7 @@ class Stock(harness.TestCase):
         self.addCleanup(silo.close)
         self.assertEqual("found go-1 2.1.0 127.0.0.1:11114", silo.read_line(PATIENCE_S))
         example_calls.expect_one_call(server)
-        silo.process.terminate()
+        stop_signals.send_twice(silo.process, signal.SIGTERM)
         self.assertEqual("left", silo.read_line(PATIENCE_S))
         self.assertEqual(0, silo.process.wait(PATIENCE_S))
 
