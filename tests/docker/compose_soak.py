@@ -345,7 +345,8 @@ class Slow(Release):
         self.start_shop()
         text, first = self.file.read_text(), self.containers()
         for line, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes"),
-                            ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network")):
+                            ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network"),
+                            ("pre_start: [{command: /shop}]", "pre_start")):
             self.assertIn(error, self.release(2, "stop_grace_period: 31m", line))
             self.file.write_text(text)
         self.assertIn("without a value", self.release(2, "QVT_BUILD:", "QVT_BUILD: fixed"))
@@ -354,19 +355,29 @@ class Slow(Release):
             self.release(0, "QVT_BUILD: fixed", "QVT_BUILD:")
         self.assertEqual(({"1"}, set()), (set(answers), first & self.containers()))
 
-    def test_a_migration_runs_first_and_an_anonymous_volume_is_named(self):
+    def test_a_migration_runs_first_and_an_anonymous_volume_is_refused(self):
         self.file.write_text(self.file.read_text().replace('qvtctl:ro"', 'qvtctl:ro", /uploads'))
         self.start_shop()
         first = self.containers()
         volume = volume_at(*first, "/uploads")
         migration = ("    labels: {revision: two}\n    depends_on: {migrate: {condition: service_completed_successfully}}\n"
                      f"  migrate: {{image: '{NAME}:2', command: ls /missing, profiles: [released]}}\n  proxy:")
-        self.assertRegex(self.release(1, "  proxy:", migration), r"(?s)\| ls: .*migrate has failed with the exit code 2")
+        refusal = self.release(2, "  proxy:", migration)
+        self.assertRegex(refusal, f"(?s){volume}.*/uploads is an anonymous volume")
+        self.assertNotIn("migration", refusal)
+        self.assertRegex(self.release(2, ", /uploads", ""), f"(?s){volume}.*/uploads is an anonymous volume")
+
+        named = f"volumes: {{uploads: {{external: true, name: '{volume}'}}, "
+        self.file.write_text(self.file.read_text().replace("volumes: {", named))
+        self.assertRegex(self.release(1, 'qvtctl:ro"', 'qvtctl:ro", "uploads:/uploads"'),
+                         r"(?s)\| ls: .*migrate has failed with the exit code 2")
         self.assertEqual(first, self.containers())
 
-        self.assertRegex(self.release(0, "/missing", "/"), f"(?s)running the migration.*warning: .*/uploads.*{volume}")
-        docker("volume", "rm", volume)
+        self.assertIn("running the migration", self.release(0, "/missing", "/"))
+        self.assertEqual(volume, volume_at(*self.containers(), "/uploads"))
         self.assertNotIn("migration", self.release(0, "", ""))
+        self.compose("--profile released down --timeout 0")
+        docker("volume", "rm", volume)
 
 
 class SlowAgent(WithAgent):

@@ -172,12 +172,24 @@ static enum outcome check_providers(const struct compose *self)
                        self->service->key);
 }
 
+/* Without earlier containers, no files can be lost. A sample might then also need services that do not run yet. */
+static enum outcome identify_without_agent(struct compose *self)
+{
+    name_without_agent(self);
+    if (self->before.count == 0) {
+        return OUTCOME_OK;
+    }
+
+    struct container sample;
+    OUTCOME_TRY(containers_take_sample(self, &sample));
+    return volumes_refuse_anonymous(self, &sample);
+}
+
 enum outcome build_identify(struct compose *self)
 {
     OUTCOME_TRY(find_image(self));
     if (self->agent == NULL) {
-        name_without_agent(self);
-        return OUTCOME_OK;
+        return identify_without_agent(self);
     }
 
     struct container sample;

@@ -114,7 +114,7 @@ enum outcome profiles_choose(struct compose *self);
 
 /* ---- build.c: images, and the name of the build ---- */
 
-/* Sets `image_id` and `build`. It may pull or build the image. With the agent, it refuses anonymous volumes. */
+/* Sets `image_id` and `build`. It may pull or build the image. It refuses anonymous volumes. */
 enum outcome build_identify(struct compose *self);
 
 /* Whether the other service has the same `image` or the same `build` as the released one. */
@@ -206,10 +206,12 @@ enum outcome workers_update(struct compose *self);
 
 /* ---- volumes.c: anonymous volumes ---- */
 
-/* Fails if the sample has an anonymous volume that --empty-volume does not name, and prints how to keep its data. */
+/* Fails if the sample has a new anonymous volume, or lacks one that earlier containers have. It prints how to keep the
+ * data. Paths that --empty-volume names do not count. */
 enum outcome volumes_refuse_anonymous(const struct compose *self, const struct container *sample);
 
-/* Names each anonymous volume of the earlier containers that the new container does not have. */
+/* Names each anonymous volume of the earlier containers that the new container does not have. That happens if several
+ * of them had one volume each at the same path. */
 void volumes_warn_of_left(const struct compose *self, const struct container *successor);
 
 /* ---- named_volumes.c ---- */

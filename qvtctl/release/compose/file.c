@@ -134,6 +134,10 @@ static const char *find_fault(const struct compose *self)
     if (document_find(service, "container_name") != NULL) {
         return "has a container_name, which two containers cannot share";
     }
+    if (document_first(service, "pre_start") != NULL) {
+        return "has pre_start hooks, which Compose skips while an old container runs; make each a service that "
+               "depends_on names with service_completed_successfully";
+    }
     if (has_fixed_port(service)) {
         return "publishes a port, which two containers cannot share; let the proxy publish it, or call the silos "
                "from a container on their network";
@@ -243,22 +247,6 @@ static enum outcome check_own_network(const struct compose *self, const struct d
     return OUTCOME_OK;
 }
 
-/* A file with the wrapper gets only a warning, because the manual of 0.9.0 allows such a file. */
-static enum outcome check_pre_start(const struct compose *self)
-{
-    static const char fault[] = "has pre_start hooks, which Compose skips while an old container runs; make each a "
-                                "service that depends_on names with service_completed_successfully";
-    if (document_first(self->service, "pre_start") == NULL) {
-        return OUTCOME_OK;
-    }
-    if (self->agent != NULL) {
-        return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s %s", self->service->key, fault);
-    }
-
-    report_notice("warning: service %s %s", self->service->key, fault);
-    return OUTCOME_OK;
-}
-
 static enum outcome check_service(const struct compose *self)
 {
     const char *name = self->service->key;
@@ -275,7 +263,6 @@ static enum outcome check_service(const struct compose *self)
     if (fault != NULL) {
         return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s %s", name, fault);
     }
-    OUTCOME_TRY(check_pre_start(self));
 
     /* The wrapper may register any address, so the proxy may reach it in another way. */
     if (self->agent == NULL) {

@@ -112,16 +112,50 @@ static void add_remedy(struct remedy *remedy, const struct compose *self, const 
     }
 }
 
+/* Whether the sample has a volume that an earlier container has at the mount's path. */
+static bool keeps_files(const struct compose *self, const struct container *sample, const struct document_node *mount)
+{
+    for (size_t i = 0; i < self->before.count; i++) {
+        const struct document_node *earlier = find_mount(&self->before.items[i], mount, "Destination");
+        if (document_text(earlier, "Name")[0] != '\0' && find_mount(sample, earlier, "Name") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds the fault and its remedy, unless the path has them already, or may start empty. */
+static void refuse_path(struct remedy *remedy, const struct compose *self, const struct document_node *mount)
+{
+    const char *path = document_text(mount, "Destination");
+    char line_end[FAILURE_TEXT_MAX];
+    (void)utf8_format(line_end, sizeof line_end, ":%s\n", UTF8_SHORT_TEXT(path));
+    if (may_start_empty(self, mount) || strstr(remedy->mounts, line_end) != NULL) {
+        return;
+    }
+
+    add_remedy(remedy, self, mount);
+    (void)failure_add(self->release.failure, OUTCOME_BAD_USAGE,
+                      "%s is an anonymous volume, so each new container would start without its files", path);
+}
+
 enum outcome volumes_refuse_anonymous(const struct compose *self, const struct container *sample)
 {
     struct failure *failure = self->release.failure;
     struct remedy remedy = {.flags = ""};
     for (const struct document_node *mount = sample->mounts; mount != NULL; mount = mount->next) {
-        if (has_random_name(mount) && !may_start_empty(self, mount) && !outlasts_sample(self, mount)) {
-            add_remedy(&remedy, self, mount);
-            (void)failure_add(failure, OUTCOME_BAD_USAGE,
-                              "%s is an anonymous volume, so each new container would start without its files",
-                              document_text(mount, "Destination"));
+        if (has_random_name(mount) && !outlasts_sample(self, mount)) {
+            refuse_path(&remedy, self, mount);
+        }
+    }
+
+    /* The new image or file may have dropped such a volume, or may have put an empty one in its place. */
+    for (size_t i = 0; i < self->before.count; i++) {
+        const struct container *old = &self->before.items[i];
+        for (const struct document_node *mount = old->mounts; mount != NULL; mount = mount->next) {
+            if (has_random_name(mount) && !container_has_build(old, self->build) && !keeps_files(self, sample, mount)) {
+                refuse_path(&remedy, self, mount);
+            }
         }
     }
     if (remedy.flags[0] == '\0') {
