@@ -1,7 +1,7 @@
 # Three trackers that share one Redis with automatic fail-over, and two silos with different versions.
 #
 #   docker compose -p qvt -f docker/compose.ha.yaml up --build -d
-#   curl localhost:7081/v1/actor-types/HelloActor/compatible-silos
+#   curl 'localhost:7081/v1/actor-types/HelloActor/compatible-silos?look=true'
 #
 # There is no load balancer: clients know all three trackers and go to the next one if theirs is gone. Try it: kill a
 # tracker, a Redis server or a Sentinel.

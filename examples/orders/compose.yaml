@@ -1,6 +1,7 @@
 # A tracker, three silos and a caller. Run this in examples/orders, and end it with Ctrl-C:
 #
-#   docker compose -p qvt-orders up --build        then: curl localhost:7080/v1/actor-types/OrderActor/compatible-silos
+#   docker compose -p qvt-orders up --build
+#   curl 'localhost:7080/v1/actor-types/OrderActor/compatible-silos?look=true'
 #
 # This file compiles the example together with qvt, so it works only in qvt's repository. For a copy or for your own
 # program, take the Dockerfile beside it, and the Compose file of docs/tasks/compose-silos.md.

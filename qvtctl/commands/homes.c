@@ -218,7 +218,8 @@ static enum exit_code show_actor_move(const void *message)
     struct text_table table = TABLE_INIT(2);
     if (answer->home == NULL) {
         table_add_text(&table, "from storage");
-        table_add_format(&table, "%" PRIu32 " slots may move although a save fails", answer->from_storage_slots);
+        table_add_format(&table, "%" PRIu32 " slots may move although a save fails, or the target refuses their state",
+                         answer->from_storage_slots);
         return table_show(&table);
     }
 
@@ -298,7 +299,8 @@ static const struct flag move_flags[] = {
      OPTION(BOOL, struct options, wait)},
     {"--cancel", NULL, "remove the pin; if the slot is moving, ask its holder to give the move up", .field = "cancel"},
     {"--slot", "N", "the slot as `qvtctl homes` shows it, instead of ID", .field = "slot"},
-    {"--from-storage", NULL, "without ID: let the slots move that stay because a save fails", .field = "from_storage"},
+    {"--from-storage", NULL, "without ID: let the slots move that stay because a save fails or a state is refused",
+     .field = "from_storage"},
     WHO_FLAGS,
     REQUEST_ID_FLAG,
     {.name = NULL},
@@ -312,6 +314,7 @@ const struct command command_actor_move = {
     .details = "Without --wait, the command ends when the move has begun. The holder may still give it up.\n"
                "The slot is pinned, so only a drain or a rollout moves it again.\n"
                "With --from-storage, an actor whose save fails again loses what it has not written to its storage.\n"
+               "A slot loses its state if the target runs without --take.\n"
                "example: qvtctl actor move Cart alice --to silo-2\n",
     .flags = move_flags,
     .options_size = sizeof(struct options),

@@ -310,6 +310,7 @@ static enum exit_code run(const struct invocation *invocation)
 
     tracker_poller_init(&poller, invocation, &membership->silo);
     handover_init(&handover, invocation->memory, &membership->silo, given->give, given->take, options.check_timeout_ms);
+    handover.slots_file = membership->slots_file;
     struct home_hooks hooks = {membership->slots_file, options.handover};
     qvt_homes_options homes = home_hooks_make_options(invocation->memory, &membership->silo, &hooks);
     if (given->peer_listen != NULL) {
@@ -343,7 +344,8 @@ const struct command command_silo_run = {
         "The default id is HOSTNAME_PORT. The default address is the one from which this machine reaches the tracker.\n"
         "\n"
         "The exit code is the program's, or 128 plus the signal that killed it. It is 127 if there is no such\n"
-        "program, 126 if it cannot run, and 1 if the silo was refused or another process took its id.\n"
+        "program, 126 if it cannot run, and 1 if the silo was refused, another process took its id, or visitors\n"
+        "could reach --give.\n"
         "example: qvtctl silo run --port 8080 --service orders --build 4be1c07 -- ./orders\n",
     .flags = run_flags,
     .options_size = sizeof(struct run_options),

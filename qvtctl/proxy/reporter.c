@@ -277,7 +277,6 @@ bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, cons
 {
     const uint64_t digest = digest_of(roster, plan);
     reporter->has_pins = plan->has_pins;
-    wrapper_poller_poll(&reporter->poller, roster, plan, now_ms);
 
     const uint64_t revision = plan->answer.position.revision;
     bool may_drain = false; /* a silo has pins but no slots, and the tracker has not said yet whether it drains */
@@ -357,12 +356,13 @@ static bool record_first_answer(struct roster *roster)
 /* Returns whether the entry has changed. */
 static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
 {
-    const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
-                         entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
-                         entry->keeps_pins == silo->keeps_pins && entry->has_ended_pins == silo->pins_ended &&
-                         entry->is_drain_ending == silo->drain_ending;
+    const bool is_same = entry->is_described && entry->is_draining == silo->draining &&
+                         entry->is_rolled_back == silo->rolled_back && entry->holds_moves == silo->holds_moves &&
+                         entry->holds_drain == silo->holds_drain && entry->keeps_pins == silo->keeps_pins &&
+                         entry->has_ended_pins == silo->pins_ended && entry->is_drain_ending == silo->drain_ending;
 
     entry->pin_users.idle_limit_ms = command_milliseconds(silo->pin_idle_limit, 0);
+    entry->is_described = true;
     entry->keeps_pins = silo->keeps_pins;
     entry->has_ended_pins = silo->pins_ended;
     entry->is_draining = silo->draining;

@@ -11,7 +11,11 @@
 #include "qvtctl/cli/output/report.h"
 #include "rules/homes/home.h"
 
-enum { ASK_EVERY_MS = 300, FRESH_MS = HOME_KEEP_MS - 1000 /* the rest is for a hold to reach the proxy */ };
+enum {
+    ASK_EVERY_MS = 300,
+    ASK_SOON_MS = 5,               /* the pause while a slot waits for its new holder */
+    FRESH_MS = HOME_KEEP_MS - 1000 /* the rest is for a hold to reach the proxy */
+};
 
 struct polled_wrapper {
     struct polled_wrapper *next;
@@ -122,28 +126,49 @@ static qvt_status start_call(const struct wrapper_poller *poller, struct polled_
                                      buf_slice(request), &options, &callbacks, wrapper);
 }
 
-/* A tracker may answer again before the routes are new. So the calls go on while the plan has a slot that the silo does
- * not keep. */
-static void poll_wrapper(const struct wrapper_poller *poller, struct polled_wrapper *wrapper, struct roster *roster,
-                         const struct proxy_plan *plan, size_t server, int64_t now_ms)
+/* Applies the answer to the last call, if it has come. Slots do not wait for a wrapper that cannot be reached. Returns
+ * whether a slot has stopped waiting. */
+static bool apply_answer(struct polled_wrapper *wrapper, struct roster *roster, struct roster_entry *entry)
 {
-    struct roster_entry *entry = roster_find(roster, plan->servers[server].name);
-    bool is_wanted = roster->is_cut_off || entry->is_draining;
-    uint8_t busy[HOME_SLOTS];
-
     if (wrapper->has_answer) {
-        wrapper->has_answer = false;
         entry->keep_answer = wrapper->keep_answer;
         entry->cuts_requests = wrapper->is_late;
     }
+
+    bool has_ended_wait = false;
+    for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
+        struct roster_arrival *arrival = &roster->arrivals[slot];
+        const bool is_kept =
+            wrapper->has_answer && wrapper->keep_answer.kept[slot] && wrapper->asked_ms >= arrival->since_ms;
+        if (arrival->holder == wrapper->incarnation && arrival->since_ms != 0 && (is_kept || wrapper->has_failed)) {
+            arrival->since_ms = 0;
+            has_ended_wait = true;
+        }
+    }
+
+    wrapper->has_answer = false;
+    return has_ended_wait;
+}
+
+/* A tracker may answer again before the routes are new. So the calls go on while the plan has a slot that the silo does
+ * not keep. */
+static void ask_if_due(const struct wrapper_poller *poller, struct polled_wrapper *wrapper, const struct roster *roster,
+                       const struct proxy_plan *plan, size_t server, int64_t now_ms)
+{
+    const struct roster_entry *entry = roster_find(roster, plan->servers[server].name);
+    bool is_wanted = roster->is_cut_off || entry->is_draining || wrapper->has_failed;
+    bool is_awaited = false;
+    uint8_t busy[HOME_SLOTS];
 
     for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
         const bool is_own = plan->slots[slot].count > 0 && plan->slots[slot].servers[0] == server;
         busy[slot] = is_own && roster->may_write[slot];
         is_wanted |= is_own && entry->keep_answer.until_ms != 0 && !entry->keep_answer.kept[slot];
+        is_awaited |= is_own && roster->arrivals[slot].since_ms != 0;
     }
 
-    if (is_wanted && !wrapper->is_asking && now_ms - wrapper->asked_ms >= ASK_EVERY_MS) {
+    const int64_t pause_ms = is_awaited ? ASK_SOON_MS : ASK_EVERY_MS;
+    if ((is_wanted || is_awaited) && !wrapper->is_asking && now_ms - wrapper->asked_ms >= pause_ms) {
         struct buf request = BUF_INIT;
         wrapper->asked_ms = now_ms;
         wrapper->keep_answer =
@@ -154,9 +179,10 @@ static void poll_wrapper(const struct wrapper_poller *poller, struct polled_wrap
     }
 }
 
-void wrapper_poller_poll(struct wrapper_poller *poller, struct roster *roster, const struct proxy_plan *plan,
+bool wrapper_poller_poll(struct wrapper_poller *poller, struct roster *roster, const struct proxy_plan *plan,
                          int64_t now_ms)
 {
+    bool has_ended_wait = false;
     (void)uv_run(qvt_rpc_runtime_loop(poller->runtime), UV_RUN_NOWAIT);
 
     for (struct polled_wrapper **place = &poller->first; *place != NULL;) {
@@ -168,10 +194,12 @@ void wrapper_poller_poll(struct wrapper_poller *poller, struct roster *roster, c
         if (server == plan->server_count) {
             remove_wrapper(poller, place);
         } else {
-            poll_wrapper(poller, *place, roster, plan, server, now_ms);
+            has_ended_wait |= apply_answer(*place, roster, roster_find(roster, plan->servers[server].name));
+            ask_if_due(poller, *place, roster, plan, server, now_ms);
             place = &(*place)->next;
         }
     }
 
     (void)uv_run(qvt_rpc_runtime_loop(poller->runtime), UV_RUN_NOWAIT);
+    return has_ended_wait;
 }

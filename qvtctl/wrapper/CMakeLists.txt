@@ -1,5 +1,6 @@
 # The daemon behind `qvtctl silo run`.
 target_sources(qvtctl_parts PRIVATE
+    exposure_check.c
     handover.c
     home_hooks.c
     http_call.c

@@ -6,7 +6,11 @@
  *
  * The holder releases the slot only after --take has passed. So if anything fails, the move is given up, and the slot
  * stays with its state. If one command hangs, the others would most likely hang too. So all queued moves in that
- * direction are given up. */
+ * direction are given up.
+ *
+ * A slot may also come without a state, for example after a crash of its holder. If the program still has an older
+ * state of that slot, --take runs with an empty one. Until then, neither proxies nor the slots file learn that the silo
+ * has the slot, and --give does not run. */
 #define _GNU_SOURCE /* memfd_create */
 #include "qvtctl/wrapper/handover.h"
 
@@ -15,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/lib/host/homes/arrivals.h"
 #include "qvtctl/cli/output/report.h"
 
 enum {
@@ -91,7 +96,7 @@ static struct transfer *transfers_of(const struct handover *handover, const char
 static void clear_transfer(struct transfer *transfer)
 {
     buf_deinit(&transfer->bytes);
-    *transfer = (struct transfer){.was_here = transfer->was_here, .kept_until_ms = transfer->kept_until_ms};
+    *transfer = (struct transfer){.copy = transfer->copy, .kept_until_ms = transfer->kept_until_ms};
 }
 
 static void finish_transfer(struct transfer *transfer, qvt_status result)
@@ -130,8 +135,11 @@ qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, q
     struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
 
     pthread_mutex_lock(&handover->lock);
-    (void)open_transfer(handover, transfer, move, true);
-    const qvt_status status = result_of(transfer);
+    qvt_status status = QVT_UNAVAILABLE;
+    if (!transfer->copy.is_outdated) {
+        (void)open_transfer(handover, transfer, move, true);
+        status = result_of(transfer);
+    }
     if (status == QVT_OK && transfer->has_state) {
         *state = transfer->bytes.len > 0 ? buf_slice(&transfer->bytes) : qvt_slice_text("");
     }
@@ -148,10 +156,10 @@ qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, q
     if (open_transfer(handover, transfer, move, false)) {
         if (buf_append_slice(&transfer->bytes, state) != QVT_OK) {
             finish_transfer(transfer, QVT_NO_MEMORY);
-        } else if (state.len == 0 && !transfer->was_here) {
+        } else if (state.len == 0 && !transfer->copy.exists) {
             finish_transfer(transfer, QVT_OK);
         }
-        transfer->was_here |= state.len > 0;
+        transfer->copy.exists |= state.len > 0;
     }
     const qvt_status status = result_of(transfer);
     pthread_mutex_unlock(&handover->lock);
@@ -167,12 +175,47 @@ void handover_on_move(struct handover *handover, const qvt_move *move)
     }
 }
 
+static void mark_copy(struct handover *handover, struct transfer *transfer, bool is_outdated)
+{
+    const size_t index = (size_t)(transfer - handover->transfers);
+    transfer->copy.is_outdated = is_outdated;
+    slots_file_mark(handover->slots_file, index / HOME_SLOTS, index % HOME_SLOTS, is_outdated);
+}
+
+/* If the previous holder is an earlier incarnation of this wrapper, the program's copy is still the newest. */
+static void record_arrival(struct handover *handover, struct transfer *transfer, const struct slot_arrival *arrival,
+                           uint64_t incarnation)
+{
+    struct slot_copy *copy = &transfer->copy;
+    const bool was_elsewhere =
+        arrival->is_handed_over || (arrival->previous_holder != 0 && arrival->previous_holder != copy->incarnation);
+    const bool has_brought_state = transfer->term == arrival->term;
+    const bool is_taken = has_brought_state && result_of(transfer) == QVT_OK;
+
+    if (handover->take != NULL && copy->exists && was_elsewhere && !is_taken) {
+        if (!has_brought_state) {
+            clear_transfer(transfer);
+        }
+        mark_copy(handover, transfer, true);
+        handover->wake(handover->data);
+    }
+
+    copy->exists = true;
+    copy->arrival_term = arrival->term;
+    copy->incarnation = incarnation;
+}
+
 void handover_on_held(struct handover *handover, const qvt_held_slots *held)
 {
+    const struct held_slots *slots = held_slots_of(held);
     struct transfer *transfers = transfers_of(handover, held->actor_type);
+
     pthread_mutex_lock(&handover->lock);
     for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
-        transfers[slot].was_here |= held->is_held[slot];
+        const struct slot_arrival *arrival = &slots->arrivals[slot];
+        if (arrival->term != 0 && arrival->term != transfers[slot].copy.arrival_term) {
+            record_arrival(handover, &transfers[slot], arrival, slots->incarnation);
+        }
     }
     pthread_mutex_unlock(&handover->lock);
 }
@@ -182,6 +225,10 @@ bool handover_keep_slots(struct handover *handover, const char *actor_type, cons
     struct transfer *transfers = transfers_of(handover, actor_type);
 
     pthread_mutex_lock(&handover->lock);
+    for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
+        kept[slot] = kept[slot] && !transfers[slot].copy.is_outdated;
+    }
+
     const int64_t now_ms = session_now_ms();
     for (size_t slot = 0; busy != NULL && slot < HOME_SLOTS; slot++) {
         kept[slot] = kept[slot] && now_ms >= handover->leaving_until_ms;
@@ -203,6 +250,35 @@ static bool may_log_fault(struct handover *handover, int64_t now_ms)
     }
     handover->fault_logged_ms = now_ms;
     return true;
+}
+
+/* Whether --take runs without a move, only to empty the program's outdated copy. */
+static bool is_emptying(const struct transfer *transfer)
+{
+    return transfer->term == 0 && transfer->stage != STAGE_NONE;
+}
+
+/* The slot gets its requests even if --take has failed to empty it, because no other silo serves it. */
+static void advance_outdated_copy(struct handover *handover, struct transfer *transfer, int64_t now_ms)
+{
+    if (transfer->stage != STAGE_NONE && transfer->stage != STAGE_DONE) {
+        return;
+    }
+
+    const bool is_replaced = result_of(transfer) == QVT_OK;
+    if (!is_replaced && !is_emptying(transfer)) {
+        clear_transfer(transfer);
+        transfer->stage = STAGE_QUEUED;
+        transfer->since_ms = now_ms;
+        return;
+    }
+
+    if (!is_replaced) {
+        report_notice("warning: slot %zu may have an outdated state, because --take has not accepted an empty one",
+                      (size_t)(transfer - handover->transfers) % HOME_SLOTS);
+    }
+    mark_copy(handover, transfer, false);
+    handover->has_replaced_copy = true;
 }
 
 /* The tracker's answer about the proxies counts only if the wrapper asked after the move began, and after its
@@ -244,7 +320,9 @@ static void fail_run(struct handover *handover, struct runner *runner, const cha
                      const struct handover_facts *facts)
 {
     finish_transfer(runner->transfer, QVT_INTERNAL);
-    qvt_client_note_calls(facts->client, runner->command.arguments[1], 0, 1);
+    if (!is_emptying(runner->transfer)) {
+        qvt_client_note_calls(facts->client, runner->command.arguments[1], 0, 1);
+    }
     runner->command.has_logged_fault = !may_log_fault(handover, facts->now_ms);
     periodic_command_log_fault(&runner->command, fault);
     if (!runner->command.has_exited) {
@@ -362,7 +440,7 @@ static void advance_transfer(struct handover *handover, struct transfer *transfe
         finish_transfer(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
     } else if (transfer->stage == STAGE_WAITING) {
         advance_waiting_transfer(handover, transfer, facts);
-    } else if (transfer->stage == STAGE_QUEUED &&
+    } else if (transfer->stage == STAGE_QUEUED && !is_emptying(transfer) &&
                facts->now_ms - transfer->since_ms >= (transfer->is_leaving ? GIVE_PATIENCE_MS : TAKE_PATIENCE_MS)) {
         finish_transfer(transfer, QVT_DEADLINE_EXCEEDED);
     }
@@ -397,6 +475,13 @@ void handover_advance(struct handover *handover, const struct handover_facts *fa
         }
     }
 
+    for (size_t i = 0; i < transfer_count(handover); i++) {
+        if (handover->transfers[i].copy.is_outdated) {
+            advance_outdated_copy(handover, &handover->transfers[i], facts->now_ms);
+            handover->is_busy = true;
+        }
+    }
+
     for (struct runner *runner = runners; runner < runners + HANDOVER_RUNNERS; runner++) {
         if (runner->transfer != NULL) {
             continue;
@@ -409,4 +494,8 @@ void handover_advance(struct handover *handover, const struct handover_facts *fa
     pthread_mutex_unlock(&handover->lock);
 
     advance_commands(handover);
+    if (handover->has_replaced_copy) {
+        handover->has_replaced_copy = false;
+        slots_file_rewrite(handover->slots_file);
+    }
 }

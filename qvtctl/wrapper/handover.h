@@ -5,26 +5,36 @@
 #include "qvt/homes.h"
 #include "base/buf.h"
 #include "qvtctl/wrapper/periodic_command.h"
+#include "qvtctl/wrapper/slots_file.h"
 #include "qvtctl/wrapper/tracker_poller.h"
 
 enum { HANDOVER_RUNNERS = 8 }; /* at most this many commands run at a time */
 
+/* What the program has of one slot. It keeps a state after the slot has left. */
+struct slot_copy {
+    bool exists;           /* the program may have a state of this slot */
+    bool is_outdated;      /* another silo has held the slot since, and no --take has replaced the state yet */
+    uint64_t arrival_term; /* the term under which the silo last got the slot */
+    uint64_t incarnation;  /* the incarnation that got the slot then */
+};
+
 /* One slot's state on its way to or from the program, in the slot's last move. */
 struct transfer {
-    uint64_t term; /* names the move */
+    uint64_t term; /* names the move; 0: no move, because --take only empties an outdated copy */
     enum { STAGE_NONE, STAGE_WAITING, STAGE_QUEUED, STAGE_RUNNING, STAGE_DONE } stage;
     bool is_leaving;
     bool has_state;    /* `bytes` has the output of --give, which may be empty */
-    bool was_here;     /* the program may have a state of this slot */
     qvt_status result; /* how the transfer has ended, once it is DONE */
     int64_t since_ms;
     int64_t kept_until_ms; /* until then, a proxy without a tracker may write to the slot */
     struct buf bytes;
+    struct slot_copy copy;
 };
 
 struct handover {
     const qvt_silo_options *silo;
-    char *give, *take; /* NULL: no state moves */
+    char *give, *take;             /* NULL: no state moves */
+    struct slots_file *slots_file; /* may be NULL */
     void (*wake)(void *data);
     void *data;
     pthread_mutex_t lock;       /* guards the transfers */
@@ -41,12 +51,13 @@ struct handover {
     _Atomic int64_t leaving_until_ms; /* until then, the slots of a drain leave, so the silo promises to keep none */
     atomic_bool is_late;              /* the wrapper sets it when a stop is short of time */
     int64_t fault_logged_ms;          /* when the wrapper last logged a fault of a transfer */
+    bool has_replaced_copy;           /* the slots file lacks a slot that is no longer outdated */
     bool has_waiting;                 /* a transfer is WAITING */
     bool is_busy;                     /* handover_advance must be called again soon */
 };
 
-/* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has
- * work. */
+/* The commands and the silo are borrowed. Set `slots_file` and `wake` afterwards. Other threads call `wake` when
+ * handover_advance has work. */
 void handover_init(struct handover *handover, struct arena *memory, const qvt_silo_options *silo, char *give,
                    char *take, uint32_t timeout_ms);
 
@@ -62,7 +73,7 @@ qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, q
 /* Forgets the transfer of a slot that has left, or that stays after all. */
 void handover_on_move(struct handover *handover, const qvt_move *move);
 
-/* Records which slots the program has had. */
+/* Records which slots the program has had, and finds the copies that are outdated. Call it before slots_file_set. */
 void handover_on_held(struct handover *handover, const qvt_held_slots *held);
 
 /* Implements keep_slots of qvt_homes_options. */

@@ -38,11 +38,11 @@ static void on_returned(void *data, const qvt_returned_message *message)
 static void on_held(void *data, const qvt_held_slots *held)
 {
     const struct home_hooks *hooks = data;
-    if (hooks->file != NULL) {
-        slots_file_set(hooks->file, held);
-    }
     if (hooks->handover != NULL) {
         handover_on_held(hooks->handover, held);
+    }
+    if (hooks->file != NULL) {
+        slots_file_set(hooks->file, held);
     }
 }
 

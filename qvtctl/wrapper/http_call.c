@@ -106,8 +106,9 @@ static bool send_request(const struct http_call *call)
                  call->input != 0 ? "Content-Type: application/octet-stream\r\n" : "", (long long)size);
     }
 
-    if (dprintf(call->socket, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: qvtctl\r\nAccept: */*\r\n%s\r\n", call->method,
-                call->url.target, call->url.authority, content) <= 0) {
+    if (dprintf(call->socket, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: qvtctl\r\nAccept: */*\r\n%s%s\r\n",
+                call->method, call->url.target, call->url.authority, call->headers != NULL ? call->headers : "",
+                content) <= 0) {
         return false;
     }
 

@@ -10,6 +10,7 @@
 struct http_call {
     const char *method;
     struct url url;
+    const char *headers;     /* further header lines, each with its CRLF; may be NULL */
     const char *socket_path; /* a Unix socket in place of the URL's server; may be NULL */
     int input;               /* a file with the request's body; 0: none */
     int result;              /* a file for the body of a 2xx answer, which must then say where it ends; 0: none */

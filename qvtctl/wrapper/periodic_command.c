@@ -35,6 +35,7 @@ static int start_shell(struct periodic_command *command, int output)
 static int start_call(struct periodic_command *command, int output)
 {
     command->call = (struct http_call){.method = command->method != NULL ? command->method : "GET",
+                                       .headers = command->headers,
                                        .input = command->input,
                                        .result = command->result,
                                        .output = output};

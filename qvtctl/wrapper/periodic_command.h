@@ -22,6 +22,7 @@ struct periodic_command {
     int input;                /* the command's stdin; 0: none */
     int result;               /* the command's stdout; 0: stdout goes into `output` */
     const char *method;       /* for a URL; NULL: GET */
+    const char *headers;      /* for a URL, as in http_call; may be NULL */
     struct process process;
     struct http_call call;
     bool is_running;

@@ -28,7 +28,7 @@ static qvt_status format_slots(const struct slots_file *file, int64_t until_ms, 
         json_writer_key_string(&json, file->silo->versions[i].actor_type);
         json_writer_begin_array(&json);
         for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-            if (file->held[i][slot]) {
+            if (file->held[i][slot] && !file->outdated[i][slot]) {
                 json_writer_uint32(&json, slot);
             }
         }
@@ -54,6 +54,7 @@ static bool write_slots(struct slots_file *file, int64_t until_ms)
         (void)unlink(file->path);
     }
 
+    file->until_ms = until_ms;
     file->has_logged_fault = !is_written;
     buf_deinit(&text);
     return is_written;
@@ -91,6 +92,7 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
 
     *file = (struct slots_file){.path = path, .silo = silo, .lock = PTHREAD_MUTEX_INITIALIZER};
     file->held = command_alloc(memory, silo->version_count * sizeof *file->held);
+    file->outdated = command_alloc(memory, silo->version_count * sizeof *file->outdated);
     return become_only_writer(memory, path) && write_slots(file, 0);
 }
 
@@ -107,6 +109,26 @@ void slots_file_set(struct slots_file *file, const qvt_held_slots *held)
             (void)write_slots(file, until_ms);
         }
     }
+    pthread_mutex_unlock(&file->lock);
+}
+
+void slots_file_mark(struct slots_file *file, size_t type, size_t slot, bool is_outdated)
+{
+    if (file == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&file->lock);
+    file->outdated[type][slot] = is_outdated;
+    pthread_mutex_unlock(&file->lock);
+}
+
+void slots_file_rewrite(struct slots_file *file)
+{
+    if (file == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&file->lock);
+    (void)write_slots(file, file->until_ms);
     pthread_mutex_unlock(&file->lock);
 }
 

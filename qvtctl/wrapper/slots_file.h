@@ -12,8 +12,10 @@
 struct slots_file {
     const char *path;
     const qvt_silo_options *silo;
-    pthread_mutex_t lock;     /* guards what follows, and the file */
-    bool (*held)[HOME_SLOTS]; /* the slots that the silo holds, for each of its types */
+    pthread_mutex_t lock;         /* guards what follows, and the file */
+    bool (*held)[HOME_SLOTS];     /* the slots that the silo holds, for each of its types */
+    bool (*outdated)[HOME_SLOTS]; /* the file leaves these out, because the program still has an old state of them */
+    int64_t until_ms;             /* as last written */
     bool is_frozen;
     bool has_logged_fault;
 };
@@ -24,6 +26,13 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
 
 /* Writes the slots that the silo holds of one type. If the file cannot be written, it is deleted. */
 void slots_file_set(struct slots_file *file, const qvt_held_slots *held);
+
+/* Marks a slot as outdated, or removes the mark. The next write shows that. `type` is an index of the silo's versions.
+ * Does nothing for NULL. */
+void slots_file_mark(struct slots_file *file, size_t type, size_t slot, bool is_outdated);
+
+/* Writes the file again. Does nothing for NULL. */
+void slots_file_rewrite(struct slots_file *file);
 
 /* Writes that the silo holds no slot. Does nothing for NULL. */
 void slots_file_clear(struct slots_file *file);

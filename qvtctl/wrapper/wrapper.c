@@ -4,7 +4,7 @@
  *   SERVING --SIGTERM, SIGINT, SIGQUIT, or the signal of --stop-signal--> DRAINING
  *   DRAINING --no caller, pinned user, open request or slot is left, and --on-drain has passed--> STOPPING
  *   DRAINING --a second signal, or --drain-timeout is over--> STOPPING
- *   SERVING, DRAINING --the silo is refused or superseded--> EVICTING
+ *   SERVING, DRAINING --the silo is refused or superseded, or visitors can reach --give--> EVICTING
  *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
@@ -31,6 +31,7 @@
 #include "qvtctl/cli/new_cluster.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/session.h"
+#include "qvtctl/wrapper/exposure_check.h"
 #include "qvtctl/wrapper/identity.h"
 #include "qvtctl/wrapper/periodic_command.h"
 #include "qvtctl/wrapper/readiness.h"
@@ -59,6 +60,7 @@ struct wrapper {
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
     struct readiness readiness;
+    struct exposure_check exposure;
     struct silo_drain drain;
     int signals;
     struct stop_signal stop;
@@ -74,6 +76,34 @@ struct wrapper {
     bool has_logged_port; /* the log has said that the silo waits for its port */
     int exit_code;
 };
+
+/* --- stages --- */
+
+static void enter_stage(struct wrapper *wrapper, enum stage stage)
+{
+    const bool has_deadline = stage == DRAINING || stage == EVICTING || stage == LINGERING;
+    wrapper->stage = stage;
+    wrapper->deadline_ms = has_deadline ? wrapper->now_ms + wrapper->options->drain_timeout_ms : INT64_MAX;
+}
+
+static void signal_program(const struct wrapper *wrapper, int otherwise)
+{
+    const int chosen = wrapper->options->stop_signal;
+    process_signal_group(&wrapper->program, chosen != 0 ? chosen : otherwise);
+}
+
+static void stop_program(struct wrapper *wrapper, int number)
+{
+    signal_program(wrapper, number);
+    enter_stage(wrapper, STOPPING);
+}
+
+static void evict(struct wrapper *wrapper, const char *why)
+{
+    report_notice("the program is stopped, because %s", why);
+    signal_program(wrapper, SIGTERM);
+    enter_stage(wrapper, EVICTING);
+}
 
 /* --- the check --- */
 
@@ -134,8 +164,21 @@ static void update_readiness(struct wrapper *wrapper)
         try_port(wrapper);
     }
     run_check(wrapper);
+}
 
-    if (wrapper->stage == SERVING) {
+/* The silo is not offered before the exposure check has passed. */
+static void offer_or_withdraw(struct wrapper *wrapper)
+{
+    enum exposure exposure = wrapper->exposure.result;
+    if (wrapper->stage == SERVING && wrapper->readiness.last == CHECK_PASSED) {
+        exposure = exposure_check_advance(&wrapper->exposure, wrapper->now_ms);
+    } else {
+        exposure_check_stop(&wrapper->exposure);
+    }
+
+    if (wrapper->stage == SERVING && exposure == EXPOSURE_FOUND) {
+        evict(wrapper, "its silo must not get visitors");
+    } else if (wrapper->stage == SERVING && exposure == EXPOSURE_NONE) {
         readiness_advance(&wrapper->readiness, wrapper->now_ms);
     }
 }
@@ -179,25 +222,6 @@ static void count_calls(struct wrapper *wrapper)
 }
 
 /* --- drains and the end --- */
-
-static void enter_stage(struct wrapper *wrapper, enum stage stage)
-{
-    const bool has_deadline = stage == DRAINING || stage == EVICTING || stage == LINGERING;
-    wrapper->stage = stage;
-    wrapper->deadline_ms = has_deadline ? wrapper->now_ms + wrapper->options->drain_timeout_ms : INT64_MAX;
-}
-
-static void signal_program(const struct wrapper *wrapper, int otherwise)
-{
-    const int chosen = wrapper->options->stop_signal;
-    process_signal_group(&wrapper->program, chosen != 0 ? chosen : otherwise);
-}
-
-static void stop_program(struct wrapper *wrapper, int number)
-{
-    signal_program(wrapper, number);
-    enter_stage(wrapper, STOPPING);
-}
 
 static void advance_drain(struct wrapper *wrapper)
 {
@@ -262,9 +286,7 @@ static void update_membership(struct wrapper *wrapper)
     }
 
     if (wrapper->stage <= DRAINING && (state->is_superseded || (state->has_left && !state->is_leaving))) {
-        report_notice("the program is stopped, because its silo cannot be registered");
-        signal_program(wrapper, SIGTERM);
-        enter_stage(wrapper, EVICTING);
+        evict(wrapper, "its silo cannot be registered");
     }
 }
 
@@ -373,12 +395,16 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
 static void await_work(const struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
-    struct pollfd sources[3 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
-        {wrapper->signals, POLLIN, 0}, {wrapper->membership.events[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
-    nfds_t count = 3;
+    struct pollfd sources[4 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
+        {wrapper->signals, POLLIN, 0},
+        {wrapper->membership.events[0], POLLIN, 0},
+        {wrapper->wake, POLLIN, 0},
+        {periodic_command_descriptor(&wrapper->exposure.request), POLLIN, 0}};
+    nfds_t count = 4;
     eventfd_t wakes;
 
     int64_t due_ms = earlier_of(wrapper->deadline_ms, silo_drain_due_ms(&wrapper->drain));
+    due_ms = earlier_of(due_ms, periodic_command_due_ms(&wrapper->exposure.request));
     if (wrapper->stage == LINGERING) {
         due_ms = earlier_of(due_ms, wrapper->now_ms + GROUP_PAUSE_MS);
     }
@@ -421,6 +447,7 @@ static void run_due_steps(struct wrapper *wrapper)
     update_membership(wrapper);
     enforce_deadline(wrapper);
     update_readiness(wrapper);
+    offer_or_withdraw(wrapper);
     count_calls(wrapper);
     advance_drain(wrapper);
     check_process_group(wrapper);
@@ -473,6 +500,9 @@ int wrapper_run(const struct wrapper_options *options)
                       .poller = options->poller,
                       .log_prefix = "",
                       .condition = "--check passes"},
+        .exposure = {.give = options->handover != NULL ? options->handover->give : NULL,
+                     .silo = &options->membership.silo,
+                     .timeout_ms = options->check_timeout_ms},
         .drain = {.options = &drain, .membership = &wrapper.membership, .save = &wrapper.commands[SAVE]},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),

@@ -18,6 +18,7 @@ qvt_library(qvt_mirror
         drains/drain.c
         guard/silo_notes.c
         homes/homes.c
+        homes/refusals.c
         recovery/decisions.c
         recovery/lost_store.c
         rollouts/claim.c

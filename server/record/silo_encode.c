@@ -225,7 +225,9 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 
     const struct silo_info_maps maps = {.labels = {put_labels, &silo->labels},
                                         .actor_type_versions = {put_versions, &silo->versions}};
-    record.service = NULL; /* the service is appended below, after fields with lower numbers */
+    /* These two are appended below, after fields with lower numbers. */
+    record.service = NULL;
+    record.refuses_slot_states = false;
     QVT_TRY(silo_info_encode(out, &record, &maps));
 
     /* The remaining fields have the highest numbers of a record, so all fields stay in order. */
@@ -241,6 +243,7 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     }
     silo_claim_encode(&encoder, SILO_INFO_FIELD_CLAIM, &silo->claim);
     encode_uint(&encoder, SILO_INFO_FIELD_KEEPS_CLAIM, silo->keeps_claim);
+    encode_uint(&encoder, SILO_INFO_FIELD_REFUSES_SLOT_STATES, silo->asked->refuses_slot_states != 0);
     return encoder.status;
 }
 

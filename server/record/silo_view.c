@@ -159,6 +159,7 @@ qvt_status silo_view_parse(struct mirror_silo *out, struct image *image)
         .keeps_claim = info.keeps_claim,
         .was_ready = info.was_ready,
         .is_lease_over = info.lease_over,
+        .refuses_slot_states = info.refuses_slot_states,
         .type_count = info.actor_type_versions.count,
     };
 

@@ -50,9 +50,10 @@ struct mirror_silo {
     bool suspect;
     bool unhealthy;
     bool has_service;
-    bool has_claim;      /* silo_claim_read returns the claim */
-    bool keeps_claim;    /* the silo gets each new claim at once */
-    bool was_ready;      /* a readiness check succeeded for this id with this build */
+    bool has_claim;   /* silo_claim_read returns the claim */
+    bool keeps_claim; /* the silo gets each new claim at once */
+    bool was_ready;   /* a readiness check succeeded for this id with this build */
+    bool refuses_slot_states;
     bool is_lease_over;  /* the silo is DEAD, and other silos may get its slots at once */
     uint32_t type_count; /* the number of actor types */
 };

@@ -21,7 +21,7 @@ endif()
 
 foreach(name IN ITEMS balance caller homes move_waits reach silo)
     qvt_program(bench_${name} SOURCES load/${name}.c LINK qvt_shared m)
-    target_include_directories(bench_${name} PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
+    target_include_directories(bench_${name} PRIVATE "${CMAKE_SOURCE_DIR}" "${CMAKE_SOURCE_DIR}/client/include")
     set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench/bin")
 endforeach()
 

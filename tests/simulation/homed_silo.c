@@ -229,6 +229,7 @@ static void start_process(struct homed_silo *silo)
                                        homed_silo_ping,
                                        queue_move_end_report,
                                        queue_peer_reached_report,
+                                       NULL, /* the slots of the simulation have no state of their own */
                                        homes_judge_note_returned_message,
                                        count_successful_call,
                                        silo};

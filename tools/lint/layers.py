@@ -61,7 +61,7 @@ MAY_INCLUDE = {
     # qvtctl and libqvt use one rule to tell a tracker from another program.
     "qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
     "qvtctl/rollout": BELOW_CLI + ["qvtctl/cli"],
-    "qvtctl/wrapper": BELOW_CLI + ["qvtctl/cli", "client/lib/host/life/detached.h"],
+    "qvtctl/wrapper": BELOW_CLI + ["qvtctl/cli", "client/lib/host/life/detached.h", "client/lib/host/homes/arrivals.h"],
     "qvtctl/agent": BELOW_CLI + ["qvtctl/cli", "qvtctl/wrapper"],
     "qvtctl/release": BELOW_CLI + ["qvtctl/cli", "qvtctl/rollout", "qvtctl/wrapper/process.h", "qvtctl/agent/compose_build.h"],
     "qvtctl/proxy": BELOW_CLI + ["qvtctl/cli"],

@@ -183,8 +183,8 @@ typedef struct qvt_homes_options {
     qvt_status (*give_slot)(void *data, const qvt_move *move, qvt_slice *state);
     /* Gets that state on the target, before the holder releases the slot. The state is borrowed. It must not block.
      * While it returns UNAVAILABLE, it is called again, for up to the holder's call_timeout_ms. After any other status
-     * but OK, the move is given up. It may be called again after OK. NULL: the silo drops such a state, and sends none.
-     * Background thread. */
+     * but OK, the move is given up. It may be called again after OK. NULL: a slot whose state is not empty stays at its
+     * holder, unless it leaves a rejected build. Background thread. */
     qvt_status (*take_slot)(void *data, const qvt_move *move, qvt_slice state);
     /* Answers a proxy's KeepSlots (silo_peer.proto), and returns `late`. Both arrays have a byte for each slot, and
      * busy may be NULL. It may clear bytes of kept. It must not block. NULL: the silo does not serve that method.

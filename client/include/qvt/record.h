@@ -60,6 +60,7 @@ typedef struct qvt_silo_info {
     const char *peer_certificate; /* other silos recognise the silo by this certificate */
     const char *service;          /* "": it names none */
     const char *displaced_by;     /* the silo that registered at this address after the last heartbeat; "": none */
+    bool refuses_slot_states;     /* it has types with homes, and no take_slot (qvt/homes.h) */
 } qvt_silo_info;
 
 /* A policy: which versions serve which callers, for one actor type or for the whole cluster. */

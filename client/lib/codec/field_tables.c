@@ -165,6 +165,7 @@ static const struct bind_row silo_rows[] = {
     {SILO_INFO_FIELD_CLAIM, SKIPPED},
     {SILO_INFO_FIELD_KEEPS_CLAIM, SKIPPED},
     {SILO_INFO_FIELD_RECENT_CALLS, SKIPPED},
+    {SILO_INFO_FIELD_REFUSES_SLOT_STATES, INFO(BOOL, refuses_slot_states)},
 };
 const struct bind_table silo_fields = {TABLE(qvt_silo_info, silo_rows)};
 

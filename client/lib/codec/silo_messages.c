@@ -35,6 +35,7 @@ static qvt_silo_info describe_silo(const struct silo_copy *silo, const struct si
     binder_from_options(&silo_fields, &info, &silo->options);
     info.versions = silo->versions->versions;
     info.version_count = silo->versions->count;
+    info.refuses_slot_states = homes->options != NULL && homes->options->take_slot == NULL;
     set_phase(&info, silo->options.phase);
     return info;
 }

@@ -6,13 +6,15 @@
 #include "base/wire.h"
 
 /* The size of an array that has a value for each field number of a SlotGroup. */
-enum { GROUP_FIELDS = SLOT_GROUP_FIELD_COUNTS_FOR + 1 };
+enum { GROUP_FIELDS = SLOT_GROUP_FIELD_HANDED_OVER + 1 };
 
 bool home_slot_equal(const struct home_slot *a, const struct home_slot *b)
 {
     return a->holder == b->holder && a->term == b->term && a->target == b->target && a->target_term == b->target_term &&
            a->is_cancelled == b->is_cancelled && a->is_pinned == b->is_pinned && a->is_overdue == b->is_overdue &&
-           a->failure == b->failure && a->is_from_storage == b->is_from_storage && a->counts_for == b->counts_for;
+           a->failure == b->failure && a->is_from_storage == b->is_from_storage && a->counts_for == b->counts_for &&
+           a->target_refuses_states == b->target_refuses_states && a->drops_states == b->drops_states &&
+           a->previous_holder == b->previous_holder && a->is_handed_over == b->is_handed_over;
 }
 
 qvt_status home_key_write(struct buf *out, qvt_slice actor_type, uint32_t block)
@@ -45,6 +47,10 @@ static qvt_status write_group(struct buf *out, uint32_t members, const struct ho
         [SLOT_GROUP_FIELD_FAILURE] = slot->failure,
         [SLOT_GROUP_FIELD_FROM_STORAGE] = slot->is_from_storage,
         [SLOT_GROUP_FIELD_COUNTS_FOR] = slot->counts_for,
+        [SLOT_GROUP_FIELD_TARGET_REFUSES_STATES] = slot->target_refuses_states,
+        [SLOT_GROUP_FIELD_DROPS_STATES] = slot->drops_states,
+        [SLOT_GROUP_FIELD_PREVIOUS_HOLDER] = slot->previous_holder,
+        [SLOT_GROUP_FIELD_HANDED_OVER] = slot->is_handed_over,
     };
 
     size_t offset;
@@ -122,6 +128,10 @@ static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS]
         .failure = (enum proto_move_failure)values[SLOT_GROUP_FIELD_FAILURE],
         .is_from_storage = values[SLOT_GROUP_FIELD_FROM_STORAGE] != 0,
         .counts_for = values[SLOT_GROUP_FIELD_COUNTS_FOR],
+        .target_refuses_states = values[SLOT_GROUP_FIELD_TARGET_REFUSES_STATES] != 0,
+        .drops_states = values[SLOT_GROUP_FIELD_DROPS_STATES] != 0,
+        .previous_holder = values[SLOT_GROUP_FIELD_PREVIOUS_HOLDER],
+        .is_handed_over = values[SLOT_GROUP_FIELD_HANDED_OVER] != 0,
     };
     spread_group((uint32_t)values[SLOT_GROUP_FIELD_SLOTS], &slot, slots);
     return group.len == 0;

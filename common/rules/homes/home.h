@@ -27,12 +27,22 @@ struct home_slot {
     uint64_t target; /* an incarnation; 0: the slot is not moving */
     uint64_t target_term;
     uint64_t counts_for;             /* the incarnation that gave the slot away because of load or health; 0: none */
+    uint64_t previous_holder;        /* the last holder, if it ended without a move; 0: none is known */
     enum proto_move_failure failure; /* why the holder gave the last move up */
     bool is_cancelled;
     bool is_pinned;
     bool is_overdue;
-    bool is_from_storage; /* the next move leaves out the actors whose save fails */
+    bool is_from_storage; /* the next move leaves out the actors whose save fails, and a state that cannot move */
+    bool is_handed_over;  /* the holder got the slot in a move */
+    bool target_refuses_states;
+    bool drops_states; /* the target refuses states, but the slot leaves a rejected build */
 };
+
+/* Whether the slot moves even if its state cannot move with it. */
+static inline bool home_slot_may_drop_state(const struct home_slot *slot)
+{
+    return slot->is_from_storage || slot->drops_states;
+}
 
 /* Whether a is a later state of the slot than b. Flags do not count. */
 static inline bool home_slot_is_newer(const struct home_slot *a, const struct home_slot *b)

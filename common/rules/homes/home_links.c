@@ -16,6 +16,8 @@ const char *move_failure_text(enum proto_move_failure failure)
     case MOVE_FAILURE_TARGET_ENDING: return "the target is ending, or cannot take the state of the slot";
     case MOVE_FAILURE_CANCELLED: return "an operator cancelled it";
     case MOVE_FAILURE_NO_MEMORY: return "no memory for the packets";
+    case MOVE_FAILURE_STATE_REFUSED:
+        return "the slot has a state, and the target runs without --take or take_slot; start it with one";
     default: return "its log says why";
     }
 }

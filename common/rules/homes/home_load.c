@@ -110,6 +110,12 @@ static bool may_move(const struct load_plan *plan, uint32_t source, uint32_t tak
            home_plan_may_give(input, &input->silos[source], &input->silos[taker]);
 }
 
+static bool is_refused(const struct load_plan *plan, uint32_t index, uint32_t taker)
+{
+    const struct home_silo *silos = plan->input->silos;
+    return home_plan_is_refused(&plan->slots[index], &silos[plan->sources[index]], &silos[taker]);
+}
+
 static void begin_move(struct load_plan *plan, uint32_t index, uint32_t taker)
 {
     struct home_slot *slot = &plan->slots[index];
@@ -123,8 +129,7 @@ static void begin_move(struct load_plan *plan, uint32_t index, uint32_t taker)
     plan->loads->silos[source]->load -= plan->loads->slots[index];
     plan->loads->silos[taker]->load += plan->loads->slots[index];
 
-    slot->target = plan->input->silos[taker].incarnation;
-    slot->target_term = HOME_TERM_NEW;
+    home_slot_begin_move(slot, &plan->input->silos[source], &plan->input->silos[taker]);
     if (slot->counts_for == 0) {
         slot->counts_for = slot->holder;
     }
@@ -165,7 +170,7 @@ static void relieve_unhealthy(struct load_plan *plan)
         }
 
         const uint32_t helper = find_helper(plan, source, share + half);
-        if (helper != NOBODY) {
+        if (helper != NOBODY && !is_refused(plan, slot, helper)) {
             begin_move(plan, slot, helper);
         }
     }
@@ -305,7 +310,7 @@ static uint32_t best_slot(const struct load_plan *plan, uint32_t source, uint32_
     uint32_t best = NOBODY;
     double best_gain = 0;
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-        if (plan->sources[slot] != source || (is_firm && is_small(plan, slot))) {
+        if (plan->sources[slot] != source || (is_firm && is_small(plan, slot)) || is_refused(plan, slot, taker)) {
             continue;
         }
 

@@ -5,7 +5,8 @@
  * many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. A slot that
  * home_load.c has moved counts for the silo that gave it, so neither rule undoes the work of the other.
  *
- * If no silo can take a slot, it stays where it is, or without a holder. The only error is NO_MEMORY. */
+ * A slot whose state a silo has refused does not move to such a silo again, because each attempt makes its callers
+ * wait. If no silo can take a slot, it stays where it is, or without a holder. The only error is NO_MEMORY. */
 #include "rules/homes/home_plan.h"
 
 #include <stdlib.h>
@@ -53,6 +54,14 @@ static enum home_rank rank_of(const struct placement_candidate *silo, const stru
     return placement_has_rollout(state) ? HOME_THIRD : HOME_OTHER;
 }
 
+static bool is_rejected(const struct placement_candidate *silo, const struct placement_state *state)
+{
+    if (silo->build != NULL && silo->build->standing == STANDING_REJECTED) {
+        return true;
+    }
+    return state != NULL && placement_uses_type_state(silo) && placement_was_rolled_back(state, silo->version);
+}
+
 struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,
                                 const struct placement_state *state)
 {
@@ -63,6 +72,7 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
         .schema = candidate->schema,
         .has_schema = candidate->has_schema,
         .is_unhealthy = candidate->unhealthy,
+        .is_rejected = is_rejected(candidate, state),
     };
 }
 
@@ -80,19 +90,48 @@ const struct home_silo *home_plan_find_silo(const struct home_plan_input *input,
     return low < input->silo_count && input->silos[low].incarnation == incarnation ? &input->silos[low] : NULL;
 }
 
+/* A rollback must end, even if the build that it returns to cannot take the states. */
+static bool leaves_rejected_build(const struct home_silo *holder, const struct home_silo *taker)
+{
+    return holder->is_rejected && !taker->is_rejected;
+}
+
+static bool has_refused_state(const struct home_slot *slot)
+{
+    return slot->failure == MOVE_FAILURE_STATE_REFUSED && !slot->is_from_storage;
+}
+
+bool home_plan_is_refused(const struct home_slot *slot, const struct home_silo *holder, const struct home_silo *taker)
+{
+    return has_refused_state(slot) && taker->refuses_states && holder != NULL && holder != taker &&
+           holder->role < HOME_ENDED && !leaves_rejected_build(holder, taker);
+}
+
+void home_slot_begin_move(struct home_slot *slot, const struct home_silo *holder, const struct home_silo *taker)
+{
+    slot->target = taker->incarnation;
+    slot->target_term = HOME_TERM_NEW;
+    slot->target_refuses_states = taker->refuses_states;
+    slot->drops_states = taker->refuses_states && leaves_rejected_build(holder, taker);
+}
+
 void home_slot_hand_over(struct home_slot *slot)
 {
     *slot = (struct home_slot){.holder = slot->target,
                                .term = slot->target_term,
                                .counts_for = slot->counts_for,
+                               .is_handed_over = true,
                                .is_pinned = slot->is_pinned};
 }
 
 void home_slot_stay(struct home_slot *slot)
 {
-    const uint64_t counts_for = slot->counts_for;
-    *slot = (struct home_slot){.holder = slot->holder, .term = HOME_TERM_NEW, .is_from_storage = slot->is_from_storage};
-    slot->counts_for = counts_for;
+    *slot = (struct home_slot){.holder = slot->holder,
+                               .term = HOME_TERM_NEW,
+                               .counts_for = slot->counts_for,
+                               .previous_holder = slot->previous_holder,
+                               .is_handed_over = slot->is_handed_over,
+                               .is_from_storage = slot->is_from_storage};
 }
 
 /* ---- the plan ---- */
@@ -287,7 +326,8 @@ static uint32_t best_taker(const struct slot_plan *plan, uint32_t slot)
         int load = (int)plan->tallies[taker].load * (is_unhealthy(plan, taker) ? 2 : 1);
         int score = cost_of(&silos[taker], plan->wanted[slot]) * 4 * (int)HOME_SLOTS + load;
         if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wanted[slot]) &&
-            can_reach(plan, plan->holders[slot], taker)) {
+            can_reach(plan, plan->holders[slot], taker) &&
+            !home_plan_is_refused(&plan->slots[slot], holder, &silos[taker])) {
             best = taker;
             best_score = score;
         }
@@ -320,7 +360,8 @@ static bool must_move(const struct slot_plan *plan, uint32_t slot)
 
 static bool are_alike(const struct slot_plan *plan, uint32_t a, uint32_t b)
 {
-    return plan->holders[a] == plan->holders[b] && plan->wanted[a] == plan->wanted[b];
+    return plan->holders[a] == plan->holders[b] && plan->wanted[a] == plan->wanted[b] &&
+           has_refused_state(&plan->slots[a]) == has_refused_state(&plan->slots[b]);
 }
 
 /* Finds the slots that must move and can. Only these stay unsettled, and they no longer count for their holders. */
@@ -538,29 +579,61 @@ static bool has_room_for_move(const struct slot_plan *plan, uint32_t holder, uin
            plan->tallies[goal].arriving < input->moves_to;
 }
 
+/* Whether the slot might move to some silo, if that silo did not refuse its state. */
+static bool is_kept_by_refusal(const struct slot_plan *plan, uint32_t index)
+{
+    const struct home_slot *slot = &plan->slots[index];
+    const struct home_silo *holder = &plan->input->silos[plan->holders[index]];
+    const enum home_rank wanted = plan->wanted[index];
+
+    for (uint32_t i = 0; has_refused_state(slot) && i < plan->taker_count; i++) {
+        const struct home_silo *taker = &plan->input->silos[plan->takers[i]];
+        const bool is_candidate = holder->role == HOME_LEAVES || cost_of(taker, wanted) <= cost_of(holder, wanted);
+        if (is_candidate && home_plan_is_refused(slot, holder, taker)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The slot's holder is gone. */
+static void pass_slot_on(const struct slot_plan *plan, uint32_t index)
+{
+    struct home_slot *slot = &plan->slots[index];
+    const uint32_t goal = plan->goals[index];
+    const uint64_t heir = goal == plan->holders[index] ? 0 : plan->input->silos[goal].incarnation;
+    const uint64_t previous = slot->holder != 0 ? slot->holder : slot->previous_holder;
+    if (heir != slot->holder) {
+        *slot = (struct home_slot){.holder = heir, .term = HOME_TERM_NEW, .previous_holder = previous};
+    }
+}
+
 /* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
 static void step_slot(struct slot_plan *plan, uint32_t index, bool was_moving)
 {
-    const struct home_plan_input *input = plan->input;
+    const struct home_silo *silos = plan->input->silos;
     struct home_slot *slot = &plan->slots[index];
     uint32_t holder = plan->holders[index], goal = plan->goals[index];
 
     if (slot->target == 0 && role_of(plan, holder) == HOME_GONE) {
-        uint64_t heir = goal == holder ? 0 : input->silos[goal].incarnation;
-        if (heir != slot->holder) {
-            *slot = (struct home_slot){.holder = heir, .term = HOME_TERM_NEW};
-        }
-    } else if (!was_moving && goal != holder && !input->rests[index] && has_room_for_move(plan, holder, goal)) {
-        plan->tallies[holder].leaving++;
-        plan->tallies[goal].arriving++;
-        slot->target = input->silos[goal].incarnation;
-        slot->target_term = HOME_TERM_NEW;
-        slot->counts_for = 0;
-        slot->is_pinned = false;
-    } else if (!was_moving && goal == holder && !input->rests[index]) {
+        pass_slot_on(plan, index);
+        return;
+    }
+    if (was_moving || plan->input->rests[index]) {
+        return;
+    }
+
+    if (goal == holder && !is_kept_by_refusal(plan, index)) {
         /* The slot need not move any more. */
         slot->failure = MOVE_FAILURE_UNSPECIFIED;
         slot->is_from_storage = false;
+    } else if (goal != holder && has_room_for_move(plan, holder, goal) &&
+               !home_plan_is_refused(slot, &silos[holder], &silos[goal])) {
+        plan->tallies[holder].leaving++;
+        plan->tallies[goal].arriving++;
+        home_slot_begin_move(slot, &silos[holder], &silos[goal]);
+        slot->counts_for = 0;
+        slot->is_pinned = false;
     }
 }
 

@@ -39,6 +39,8 @@ struct home_silo {
     struct state_schema schema;
     bool has_schema;
     bool is_unhealthy;
+    bool is_rejected;    /* its build or version was rolled back, although it may still have a share */
+    bool refuses_states; /* as SiloInfo.refuses_slot_states */
     bool is_waiting;     /* it is new, and takes only slots that must move (rules/homes/home_joins.h) */
     bool awaits_proxies; /* its moves wait for reports of proxies, so few moves at a time would gain little */
     uint32_t pace;       /* with is_paced: how many of its slots may move away at a time (rules/homes/home_pace.h) */
@@ -75,8 +77,14 @@ bool home_plan_allows(const struct home_plan_input *input, const struct home_slo
 bool home_plan_may_give(const struct home_plan_input *input, const struct home_silo *source,
                         const struct home_silo *taker);
 
+/* Whether the slot has stayed because of its state, and a move to this taker would end in the same way. holder may be
+ * NULL. */
+bool home_plan_is_refused(const struct home_slot *slot, const struct home_silo *holder, const struct home_silo *taker);
+
 /* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
 QVT_MUST_CHECK qvt_status home_plan(const struct home_plan_input *input, struct home_slot slots[HOME_SLOTS]);
+
+void home_slot_begin_move(struct home_slot *slot, const struct home_silo *holder, const struct home_silo *taker);
 
 /* Ends a move: the target becomes the holder. */
 void home_slot_hand_over(struct home_slot *slot);

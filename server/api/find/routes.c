@@ -159,6 +159,7 @@ static Quark__Version__V1__FindCompatibleSilosRequest as_find(const Quark__Versi
     find.mode = request->mode;
     find.selector = request->selector;
     find.caller = request->caller;
+    find.look = request->look;
     find.pick = true;
     return find;
 }

@@ -11,6 +11,7 @@
 
 #include "base/minmax.h"
 #include "server/mirror/drains/drain.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/version_facts.h"
 #include "server/control/rollouts/reach.h"
@@ -260,11 +261,24 @@ static int64_t next_callers_us(const struct builds *builds)
     return builds->generation == builds->demand->generation ? INT64_MAX : builds->callers_us + CALLERS_PAUSE_US;
 }
 
-/* A new caller may need a build that a release drains, or may get a build that is untested. */
+/* Whether a build has slots although it is neither current nor the target. */
+static bool has_overflow(const service_message *service)
+{
+    for (size_t i = 1; i < service->n_builds; i++) {
+        if (service->builds[i]->slots > 0 && (service->rollout == 0 || service->builds[i]->key != service->target)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A new caller may need a build that a release drains, or may get a build that is untested. With homes, it may be
+ * unable to use a build that has slots. */
 static bool new_callers_matter(const struct mirror *mirror)
 {
     const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
-    while (service != NULL && reach_find_untested(mirror, service) == NULL) {
+    while (service != NULL && reach_find_untested(mirror, service) == NULL &&
+           !(mirror_has_homes(mirror) && has_overflow(service->message))) {
         service = mirror_service_after(mirror, service->name);
     }
     return service != NULL || mirror_has_release_drains(mirror);

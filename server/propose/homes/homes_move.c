@@ -46,7 +46,7 @@ static void keep_slot(struct home_edit *edit, struct home_slot *slot, enum proto
     }
     home_slot_stay(slot);
     /* A newer library may know more causes. */
-    slot->failure = (uint32_t)failure <= MOVE_FAILURE_NO_MEMORY ? failure : MOVE_FAILURE_UNSPECIFIED;
+    slot->failure = (uint32_t)failure <= MOVE_FAILURE_STATE_REFUSED ? failure : MOVE_FAILURE_UNSPECIFIED;
 }
 
 static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Version__V1__MoveEnd *end)
@@ -215,28 +215,30 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
     struct mirror_homes *homes;
     QVT_TRY(mirror_homes_new(&homes, draft->batch->mirror, edit->actor_type));
     const char *obstacle = find_obstacle(homes, index, silo);
+    if (obstacle == NULL && slot->target == 0 && slot->holder != silo->incarnation) {
+        home_slot_begin_move(slot, home_plan_find_silo(&homes->plan_input, slot->holder),
+                             home_plan_find_silo(&homes->plan_input, silo->incarnation));
+    }
     mirror_homes_free(homes);
+
     if (obstacle != NULL) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
                              "slot %" PRIu32 " cannot move to \"%s\": %s; see %s", index, UTF8_SHORT(silo->id),
                              obstacle, DRAFT_ADVICE(draft, "homes", .arguments = {edit->actor_type}));
     }
-
-    if (slot->target == 0 && slot->holder != silo->incarnation) {
-        slot->target = silo->incarnation;
-        slot->target_term = HOME_TERM_NEW;
-    }
     slot->is_pinned = true;
     return QVT_OK;
 }
 
-/* Lets slots move without a save. It marks all slots of each holder whose save failed, because its other saves will
- * probably fail too. The plan removes the mark from slots that need not move. */
-static qvt_status allow_failed_saves(struct home_edit *edit)
+/* Lets slots move although a save fails, or the target refuses their state. It marks all slots of each holder of such a
+ * slot, because its other moves will probably fail too. The plan removes the mark from slots that need not move. */
+static qvt_status allow_loss_of_state(struct home_edit *edit)
 {
     uint64_t marked = 0;
     for (const struct home_slot *failed = edit->slots; failed < edit->slots + HOME_SLOTS; failed++) {
-        if (failed->failure == MOVE_FAILURE_SAVE_FAILED && failed->holder != marked) {
+        const bool keeps_state =
+            failed->failure == MOVE_FAILURE_SAVE_FAILED || failed->failure == MOVE_FAILURE_STATE_REFUSED;
+        if (keeps_state && failed->holder != marked) {
             marked = failed->holder;
             for (uint32_t i = 0; i < HOME_SLOTS; i++) {
                 edit->slots[i].is_from_storage |= edit->slots[i].holder == marked;
@@ -246,7 +248,8 @@ static qvt_status allow_failed_saves(struct home_edit *edit)
 
     if (marked == 0) {
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
-                             "no silo has reported that a failed save keeps a slot of \"%s\" from moving",
+                             "no silo has reported that a failed save keeps a slot of \"%s\" from moving, or that a "
+                             "target refuses a slot's state",
                              UTF8_SHORT(edit->actor_type));
     }
     return QVT_OK;
@@ -263,7 +266,7 @@ static qvt_status change_slot(struct home_edit *edit, const move_request *reques
     }
 
     if (request->from_storage) {
-        return allow_failed_saves(edit);
+        return allow_loss_of_state(edit);
     }
     if (!request->cancel) {
         return order_move(edit, request, index);

@@ -45,6 +45,10 @@ static bool merge_group(struct home_slot slots[HOME_BLOCK_SLOTS], const group_me
         .target = group->target,
         .target_term = group->target_term,
         .counts_for = group->counts_for,
+        .previous_holder = group->previous_holder,
+        .is_handed_over = group->handed_over,
+        .target_refuses_states = group->target_refuses_states && group->target != 0,
+        .drops_states = group->drops_states && group->target != 0,
         .is_cancelled = group->cancelled && group->target != 0,
         .is_pinned = group->pinned,
     };

@@ -2,7 +2,7 @@ foreach(program IN ITEMS alike fleet_silo follower guest hanging_silo naming_sil
     add_executable(libqvt_${program} ${program}.c)
     set_target_properties(libqvt_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
     target_include_directories(libqvt_${program} PRIVATE
-        "${CMAKE_SOURCE_DIR}/client/include" "${CMAKE_SOURCE_DIR}/common/base/include")
+        "${CMAKE_SOURCE_DIR}" "${CMAKE_SOURCE_DIR}/client/include" "${CMAKE_SOURCE_DIR}/common/base/include")
     qvt_apply_warnings(libqvt_${program} OFF)
     target_link_libraries(libqvt_${program} PRIVATE qvt_shared)
 endforeach()

@@ -65,8 +65,8 @@ class RunTestCase(harness.TestCase):
         super().setUp()
         self.server = self.serve(*self.flags, long_leases=False)
 
-    def words(self, *flags, silo="a", version="1.0.0", port=None, check="true"):
-        return ["silo", "run", silo, "--endpoint", self.server.grpc, "--address", f"127.0.0.1:{port or harness.free_port()}",
+    def words(self, *flags, silo="a", version="1.0.0", host="127.0.0.1", port=None, check="true"):
+        return ["silo", "run", silo, "--endpoint", self.server.grpc, "--address", f"{host}:{port or harness.free_port()}",
                 "--type", f"Order={version}", "--interval", "50ms", "--check-timeout", "1m", "--timeout", "1m",
                 *(["--check", check] if check else []), *flags]
 

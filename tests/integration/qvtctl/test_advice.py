@@ -41,6 +41,15 @@ class Silos(AdviceCase):
         self.follow_status("SILO_UNHEALTHY")
         self.assertEqual(["SILO_UNHEALTHY"] * 2, self.kinds())
 
+    def test_service_unguarded(self):
+        self.silo("versioned", service="billing", types=["Invoice"])
+        self.assertFalse(self.problems("SERVICE_UNGUARDED"))
+
+        silo = {"siloId": "nameless", "address": "10.0.0.9", "port": 1, "service": "mail", "actorTypeVersions": {"Letter": {}}}
+        self.ok("POST", "silos", {"silo": silo})
+        self.follow_status("SERVICE_UNGUARDED")
+        self.assertIn("no release of it can be guarded", self.problems("SERVICE_UNGUARDED")[0]["text"])
+
     def test_silo_cordoned(self):
         self.do("silo cordon a")
         self.follow_to_end("SILO_CORDONED")
@@ -576,6 +585,17 @@ class Homes(homes_case.HomesCase, AdviceCase):
 
         self.settle([self.holder, self.other], **{self.other.id: 1024})
         self.assertFalse(self.problems("SAVES_FAIL"))
+
+    def test_states_refused(self):
+        self.begin_move()
+        self.other.info.refuses_slot_states = True
+        self.other.register()
+        self.holder.schedule(pb.SCHEDULING_DRAINING)
+        self.give_up(pb.MOVE_FAILURE_STATE_REFUSED)
+        self.follow_status("STATES_REFUSED")
+
+        self.settle([self.holder, self.other], **{self.other.id: 1024})
+        self.assertFalse(self.problems("STATES_REFUSED"))
 
     def test_the_list_of_homes_names_failed_saves(self):
         self.fail_saves()

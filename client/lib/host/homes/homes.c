@@ -399,6 +399,16 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
     }
 }
 
+/* host_driver.note_dropped_state. Each slot gets a line, so that the operator can find out whose data is lost. */
+static void note_dropped_state(void *data, const struct move_name *move)
+{
+    const struct homes *homes = data;
+    const struct log log = log_of(homes->client);
+    log_write(&log, LOG_WARN, "state dropped", log_text("actor_type", move->actor_type), log_uint("slot", move->slot),
+              log_text("message", "the state cannot move with the slot; it was dropped, because the slot leaves a "
+                                  "rejected build or an operator has allowed that"));
+}
+
 /* Only the watch tells how a move has ended. */
 static qvt_status on_end_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
@@ -602,8 +612,18 @@ static void on_open(struct job *job)
 
 static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_error *error)
 {
-    const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, report_reached,
-                                       peers_give_back, note_call, homes};
+    const struct host_driver driver = {
+        .clock = clock_system(),
+        .wake = wake,
+        .send = chunks_send,
+        .ping = chunks_ping,
+        .end_move = end_move,
+        .report_reached = report_reached,
+        .note_dropped_state = note_dropped_state,
+        .give_back = peers_give_back,
+        .note_call = note_call,
+        .data = homes,
+    };
     struct open_job open_job = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;
     options.error = error;

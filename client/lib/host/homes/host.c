@@ -494,19 +494,25 @@ void host_notify_held(struct host *host, const char *actor_type)
     }
 
     bool is_held[HOME_SLOTS];
+    struct held_slots held = {.shown = {.actor_type = actor_type, .is_held = is_held}};
     pthread_mutex_lock(&host->lock);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        is_held[i] = type->slots[i].phase == SLOT_HELD && !host->is_closing;
+        const struct slot *slot = &type->slots[i];
+        is_held[i] = slot->phase == SLOT_HELD && !host->is_closing;
+        if (slot->phase >= SLOT_HELD) {
+            held.arrivals[i] = slot->arrival;
+        }
     }
-    qvt_held_slots held = {.actor_type = actor_type, .is_held = is_held, .lease_until_boot_us = host->lease_until_us};
+    held.incarnation = host->incarnation;
+    held.shown.lease_until_boot_us = host->lease_until_us;
     const bool is_ended = host->is_ended;
     pthread_mutex_unlock(&host->lock);
 
-    if (held.lease_until_boot_us != 0) {
-        held.lease_until_us = held.lease_until_boot_us - clock_suspended_us();
+    if (held.shown.lease_until_boot_us != 0) {
+        held.shown.lease_until_us = held.shown.lease_until_boot_us - clock_suspended_us();
     }
     if (!is_ended) {
-        host->options.on_held(host->options.data, &held);
+        host->options.on_held(host->options.data, &held.shown);
     }
 }
 

@@ -62,6 +62,8 @@ struct host_driver {
     void (*end_move)(void *data, const struct move_name *move, enum proto_move_failure failure);
     /* Tells the tracker that a barred target of the type has answered a ping. The host repeats this too. */
     void (*report_reached)(void *data, const char *actor_type, uint64_t target);
+    /* The slot moves without its state, because an operator or a rollback has allowed that. */
+    void (*note_dropped_state)(void *data, const struct move_name *move);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
     /* An actor has handled a message, or its restore or save has failed. Any thread. */
@@ -105,8 +107,8 @@ void host_apply_links(struct host *host, const char *store_id, const char *actor
 /* --- other silos --- */
 
 /* Takes a chunk whose sender has proved who it is. *received: how many bytes of the slot are here.
- *   UNAVAILABLE if the silo has no lease or does not see this move, FAILED_PRECONDITION if it is ending,
- *   RESOURCE_EXHAUSTED, INVALID_ARGUMENT, NO_MEMORY. */
+ *   UNAVAILABLE if the silo has no lease or does not see this move, FAILED_PRECONDITION if it is ending or
+ *   cannot take the slot's state, RESOURCE_EXHAUSTED, INVALID_ARGUMENT, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received,
                                        qvt_error *error);
 

@@ -154,6 +154,12 @@ void slot_apply_record(struct slot *slot, const struct home_slot *record)
         end_move(slot, record, is_held);
     }
 
+    if (is_held && slot->phase < SLOT_HELD) {
+        /* The record may have skipped the term of the move that has brought the slot. */
+        const uint64_t term = slot->phase == SLOT_COMING ? slot->record.target_term : record->term;
+        slot->arrival = (struct slot_arrival){term, record->previous_holder, record->is_handed_over};
+    }
+
     slot->record = *record;
     slot_enter(slot, next);
     slot_each_actor(slot, keeps_actors ? actor_settle : actor_drop);
@@ -243,7 +249,8 @@ static int64_t call_timeout_us(const struct host *host)
 static void ask_target(struct slot *slot)
 {
     struct host *host = slot->type->host;
-    const bool may_send = !list_is_empty(&slot->actors) || host->options.take_slot != NULL;
+    const bool may_send_state = host->options.take_slot != NULL && !slot->record.target_refuses_states;
+    const bool may_send = !list_is_empty(&slot->actors) || may_send_state;
     if (slot->move.target == NULL) {
         slot->move.target = target_get(host, slot->record.target);
         if (slot->move.target == NULL) {
@@ -291,7 +298,17 @@ static int64_t held_up_since_us(const struct slot *slot)
     return since_us;
 }
 
-/* As give_slot, but a failed save does not count if an operator has allowed that. Releases the lock meanwhile. */
+/* Releases the lock meanwhile. */
+static void note_dropped_state(struct slot *slot)
+{
+    struct host *host = slot->type->host;
+    const struct move_name name = name_of(slot);
+    pthread_mutex_unlock(&host->lock);
+    host->driver.note_dropped_state(host->driver.data, &name);
+    pthread_mutex_lock(&host->lock);
+}
+
+/* As give_slot, but it drops a state that cannot move if the record allows that. Releases the lock meanwhile. */
 static qvt_status ask_for_state(struct slot *slot, qvt_slice *state)
 {
     struct host *host = slot->type->host;
@@ -303,14 +320,22 @@ static qvt_status ask_for_state(struct slot *slot, qvt_slice *state)
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = host->options.give_slot(host->options.data, &move, state);
     pthread_mutex_lock(&host->lock);
+    if (status == QVT_UNAVAILABLE) {
+        return status;
+    }
 
-    if (status != QVT_OK || host->options.take_slot == NULL) {
+    const bool cannot_move = status != QVT_OK || (slot->record.target_refuses_states && state->len > 0);
+    if (cannot_move && !home_slot_may_drop_state(&slot->record)) {
+        return status;
+    }
+
+    if (cannot_move) {
+        note_dropped_state(slot);
+    }
+    if (cannot_move || slot->record.target_refuses_states) {
         *state = (qvt_slice){NULL, 0};
     }
-    if (status != QVT_UNAVAILABLE && slot->record.is_from_storage) {
-        return QVT_OK;
-    }
-    return status;
+    return QVT_OK;
 }
 
 static void stop_actors(struct slot *slot)
@@ -326,6 +351,8 @@ static void stop_actors(struct slot *slot)
         step_at(slot, host_now_us(slot->type->host) + GIVE_PAUSE_US);
     } else if (status != QVT_OK) {
         give_up(slot, status == QVT_DEADLINE_EXCEEDED ? MOVE_FAILURE_CALL_TOO_LONG : MOVE_FAILURE_SAVE_FAILED);
+    } else if (slot->record.target_refuses_states && state.len > 0) {
+        give_up(slot, MOVE_FAILURE_STATE_REFUSED);
     } else if (packets_write(slot, state) != QVT_OK) {
         give_up(slot, MOVE_FAILURE_NO_MEMORY);
     } else {
@@ -532,6 +559,16 @@ static qvt_status buffer_chunk(struct slot *slot, const struct chunk *chunk, qvt
     return QVT_OK;
 }
 
+/* A holder usually learns from the record that this silo takes no states, and sends none. This covers the others. */
+static qvt_status refuse_state(struct slot *slot, qvt_error *error)
+{
+    if (!home_slot_may_drop_state(&slot->record)) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "%s", move_failure_text(MOVE_FAILURE_STATE_REFUSED));
+    }
+    note_dropped_state(slot);
+    return QVT_OK;
+}
+
 /* The holder releases the slot when it has this answer, so the answer waits for take_slot. Releases the lock
  * meanwhile. */
 static qvt_status hand_state_over(struct slot *slot, qvt_error *error)
@@ -539,9 +576,11 @@ static qvt_status hand_state_over(struct slot *slot, qvt_error *error)
     struct host *host = slot->type->host;
     const qvt_move move = show_move(slot, QVT_MOVE_RECEIVED);
     qvt_slice state;
-    if (host->options.take_slot == NULL || slot->move.packets.len != slot->move.total ||
-        !packets_slot_state(buf_slice(&slot->move.packets), &state)) {
+    if (slot->move.packets.len != slot->move.total || !packets_slot_state(buf_slice(&slot->move.packets), &state)) {
         return QVT_OK;
+    }
+    if (host->options.take_slot == NULL) {
+        return state.len > 0 ? refuse_state(slot, error) : QVT_OK;
     }
 
     pthread_mutex_unlock(&host->lock);

@@ -9,6 +9,7 @@
 #include "base/deadlines.h"
 #include "base/list.h"
 #include "base/table.h"
+#include "client/lib/host/homes/arrivals.h"
 #include "client/lib/host/homes/host.h"
 
 /* In a load, older calls fade with this time constant. That is about an average over the last minute. */
@@ -54,6 +55,7 @@ struct slot {
     struct host_type *type;
     struct home_slot record;
     enum slot_phase phase;
+    struct slot_arrival arrival; /* valid while the silo holds the slot */
     bool has_failed_save;
     /* Whether on_slots has woken the slot's actors from storage. */
     enum waking { WAKING_DONE, WAKING_DUE, WAKING_UNDER_WAY } waking;

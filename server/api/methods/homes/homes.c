@@ -2,7 +2,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/homes/homes.h"
+#include "server/mirror/homes/refusals.h"
 #include "server/mirror/many.h"
 #include "server/api/find/response.h"
 #include "server/api/handlers.h"
@@ -132,6 +132,11 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct m
         waits_for = "a way to the peer port of a silo; no slot moves there until its holder has reached it";
     } else if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
         waits_for = "the end of a pause, because a holder gave a move up; the log of that silo says why";
+    }
+
+    char refusal[REFUSALS_TEXT_MAX];
+    if (unheld == 0 && refusals_describe(refusal, read->mirror, homes, actor_type, 0, read->cluster->name)) {
+        waits_for = refusal;
     }
 
     for (uint32_t i = 0; i < homes->plan_input.silo_count; i++) {

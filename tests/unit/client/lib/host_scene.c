@@ -111,6 +111,12 @@ static void report_reached(void *data, const char *actor_type, uint64_t target)
     note(data, "reached-", names[target]);
 }
 
+static void note_dropped_state(void *data, const struct move_name *move)
+{
+    (void)move;
+    note(data, "state-dropped", "");
+}
+
 static void give_back(void *data, const qvt_returned_message *message, uint64_t holder)
 {
     note(data,
@@ -140,8 +146,9 @@ void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given
     options.types = &type;
     options.type_count = 1;
     for (int silo = S; silo <= T; silo++) {
-        const struct host_driver driver = {&clock,         wake,      send_chunk, ping,       end_move,
-                                           report_reached, give_back, note_call,  names[silo]};
+        const struct host_driver driver = {&clock,    wake,           send_chunk,         ping,
+                                           end_move,  report_reached, note_dropped_state, give_back,
+                                           note_call, names[silo]};
         options.data = names[silo];
         EXPECT_EQUAL_FATAL(host_new(&scene.hosts[silo], &options, &driver), QVT_OK);
         CU_ASSERT_FALSE(host_registers(scene.hosts[silo]));

@@ -372,6 +372,49 @@ static void operator_lets_an_actor_whose_save_fails_start_from_storage(void)
     scene_end();
 }
 
+static qvt_status give_state(void *data, const qvt_move *move, qvt_slice *state)
+{
+    (void)data;
+    (void)move;
+    *state = qvt_slice_text("rooms");
+    return QVT_OK;
+}
+
+/* Neither silo has take_slot. */
+static void begin_move_with_state(struct home_slot record)
+{
+    qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
+    options.give_slot = give_state;
+    begin_with(&options);
+    both_see(record);
+}
+
+static void holder_keeps_a_state_that_the_target_refuses(void)
+{
+    struct home_slot moving = MOVING;
+    moving.target_refuses_states = true;
+    begin_move_with_state(moving);
+    RUNS("S:save S:give-up");
+    EXPECT_EQUAL(scene.failure, MOVE_FAILURE_STATE_REFUSED);
+    scene_end();
+}
+
+static void slot_that_leaves_a_rejected_build_moves_without_its_state(void)
+{
+    struct home_slot moving = MOVING;
+    moving.target_refuses_states = moving.drops_states = true;
+    begin_move_with_state(moving);
+    RUNS("S:save S:state-dropped S:release");
+    scene_end();
+}
+
+static void target_refuses_a_state_although_the_record_does_not_say_so(void)
+{
+    begin_move_with_state(MOVING);
+    RUNS("S:save");
+    scene_end();
+}
+
 static void actors_that_end_without_a_lease_or_after_the_deadline_are_counted(void)
 {
     void (*const ends[])(struct host * host) = {host_close, host_end};
@@ -420,6 +463,9 @@ SUITE_MAIN("client/lib/host", SUITE_CASE(target_gets_state_then_messages_then_ti
            SUITE_CASE(target_that_answers_but_takes_no_packets_gets_a_growing_backoff),
            SUITE_CASE(move_is_given_up_if_no_thread_saves),
            SUITE_CASE(message_has_travelled_only_if_the_target_can_have_all_packets),
+           SUITE_CASE(holder_keeps_a_state_that_the_target_refuses),
+           SUITE_CASE(slot_that_leaves_a_rejected_build_moves_without_its_state),
+           SUITE_CASE(target_refuses_a_state_although_the_record_does_not_say_so),
            SUITE_CASE(operator_lets_an_actor_whose_save_fails_start_from_storage),
            SUITE_CASE(actors_that_end_without_a_lease_or_after_the_deadline_are_counted),
            SUITE_CASE(without_memory_the_message_is_handled_or_returned_on_its_silo))

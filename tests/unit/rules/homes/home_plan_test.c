@@ -248,6 +248,85 @@ static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
     CU_ASSERT(home_slot_equal(&slots[0], &slots[1]));
 }
 
+/* Each slot has a state, so each move to a silo that refuses states is given up. Returns how many were. */
+static uint32_t settle_with_states(void)
+{
+    uint32_t refused = 0;
+    for (uint32_t rounds = 0; plan() > 0; rounds++) {
+        EXPECT_COMPARE_FATAL(rounds, <, 200);
+        for (struct home_slot *slot = slots; slot < slots + HOME_SLOTS; slot++) {
+            if (slot->target_refuses_states && !home_slot_may_drop_state(slot)) {
+                home_slot_stay(slot);
+                slot->term = ++last_term;
+                slot->failure = MOVE_FAILURE_STATE_REFUSED;
+                refused++;
+            }
+        }
+        (void)release_every(1);
+    }
+    return refused;
+}
+
+static void a_refused_slot_is_not_tried_again_but_goes_to_other_silos(void)
+{
+    begin_with(1);
+    add_silo(HOME_CURRENT)->refuses_states = true;
+    EXPECT_EQUAL(settle_with_states(), 512);
+    EXPECT_EQUAL(held_by(1), 1024);
+
+    (void)add_silo(HOME_CURRENT);
+    (void)settle_with_states();
+    EXPECT_EQUAL(held_by(3), 341);
+
+    silos[0].role = HOME_LEAVES;
+    (void)settle_with_states();
+    EXPECT_EQUAL(held_by(3), 1024);
+}
+
+static void refused_slots_move_when_the_operator_allows_it(void)
+{
+    begin_with(1);
+    add_silo(HOME_CURRENT)->refuses_states = true;
+    (void)settle_with_states();
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        slots[i].is_from_storage = true;
+    }
+
+    /* plan() would object to a change that only removes the mark. */
+    do {
+        EXPECT_EQUAL(home_plan(&input, slots), QVT_OK);
+    } while (release_every(1) > 0);
+    EXPECT_EQUAL(held_by(2), 512);
+}
+
+static void refused_slots_leave_a_rejected_build_and_a_dead_silo(void)
+{
+    for (int is_dead = 0; is_dead <= 1; is_dead++) {
+        begin_with(1);
+        add_silo(HOME_CURRENT)->refuses_states = true;
+        (void)settle_with_states();
+
+        silos[0].role = is_dead ? HOME_GONE : HOME_TAKES;
+        silos[0].rank = HOME_ROLLED_BACK;
+        silos[0].is_rejected = !is_dead;
+        EXPECT_EQUAL(settle_with_states(), 0);
+        EXPECT_EQUAL(held_by(2), 1024);
+    }
+}
+
+static void the_previous_holder_is_remembered_while_nobody_holds_the_slot(void)
+{
+    begin_with(1);
+    silos[0].role = HOME_GONE;
+    (void)settle();
+    EXPECT_EQUAL(held_by(0), 1024);
+
+    (void)add_silo(HOME_CURRENT);
+    (void)settle();
+    EXPECT_EQUAL(slots[0].holder, 2);
+    EXPECT_EQUAL(slots[0].previous_holder, 1);
+}
+
 static void slots_follow_a_rollout_and_its_rollback(void)
 {
     begin_with(3);
@@ -377,6 +456,10 @@ SUITE_MAIN("rules/home_plan", SUITE_CASE(first_holders_get_even_runs_of_slots),
            SUITE_CASE(pinned_and_resting_slots_do_not_move_for_balance), SUITE_CASE(no_move_takes_a_barred_link),
            SUITE_CASE(moves_over_a_barred_link_count_for_their_holder),
            SUITE_CASE(a_failure_is_forgotten_when_the_slot_need_not_move),
+           SUITE_CASE(a_refused_slot_is_not_tried_again_but_goes_to_other_silos),
+           SUITE_CASE(refused_slots_move_when_the_operator_allows_it),
+           SUITE_CASE(refused_slots_leave_a_rejected_build_and_a_dead_silo),
+           SUITE_CASE(the_previous_holder_is_remembered_while_nobody_holds_the_slot),
            SUITE_CASE(slots_follow_a_rollout_and_its_rollback),
            SUITE_CASE(each_build_with_a_share_holds_that_many_slots),
            SUITE_CASE(a_build_without_a_share_ranks_by_its_standing_and_not_by_the_state_of_the_type),

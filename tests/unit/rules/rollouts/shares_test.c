@@ -169,6 +169,22 @@ static void the_last_target_has_the_first_ranks_and_the_current_build_the_last(v
                  "b: 486 ranks from 538, a: 486 ranks from 52, c: 52 ranks from 0");
 }
 
+static void a_build_that_cuts_off_callers_helps_only_if_it_has_more_silos(void)
+{
+    static const struct share_case CASES[] = {
+        {"proven a: 2 silos, proven b: 2 silos", .percents = "a 100%, b 0%"},
+        {"proven a: 5 silos, proven b: 6 silos", .percents = "a 100%, b 0%"},
+        {"proven a: 2 silos, proven b: 8 silos", .percents = "a 40%, b 60%"},
+        {"proven a: 0 silos, proven b: 1 silo", .percents = "a 0%, b 100%"},
+    };
+
+    FOR_EACH_ROW(i, CASES) {
+        struct lineup *lineup = given_lineup(CASES[i].lineup);
+        lineup->builds[1].cuts_off_callers = true;
+        EXPECT_TEXT(give(lineup), CASES[i].percents);
+    }
+}
+
 static void the_status_knows_how_many_proven_silos_are_missing(void)
 {
     struct lineup *lineup = given_step("proven a: 1 silo, untried b: 2 silos, target c: 7 silos", 5);
@@ -187,4 +203,5 @@ SUITE_MAIN("rules/shares", SUITE_CASE(size_changes_only_to_stay_within_its_bound
            SUITE_CASE(suspect_silos_count_only_if_all_are_suspect),
            SUITE_CASE(at_most_two_versions_of_a_type_have_actors),
            SUITE_CASE(the_last_target_has_the_first_ranks_and_the_current_build_the_last),
+           SUITE_CASE(a_build_that_cuts_off_callers_helps_only_if_it_has_more_silos),
            SUITE_CASE(the_status_knows_how_many_proven_silos_are_missing))

@@ -36,7 +36,9 @@ typedef enum _quark_version_v1_MoveFailure {
     /* An operator cancelled the move. */
     quark_version_v1_MoveFailure_MOVE_FAILURE_CANCELLED = 6,
     /* The holder had no memory for the packets. */
-    quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY = 7
+    quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY = 7,
+    /* The slot has a state, and the target cannot take it. */
+    quark_version_v1_MoveFailure_MOVE_FAILURE_STATE_REFUSED = 8
 } quark_version_v1_MoveFailure;
 
 /* Struct definitions */
@@ -60,11 +62,21 @@ typedef struct _quark_version_v1_SlotGroup {
     bool overdue;
     /* Why the holder gave the last move up. It stays until the slots have moved, or need not move any more. */
     quark_version_v1_MoveFailure failure;
-    /* An operator allows the next move to leave out the actors whose save fails. They start from storage. */
+    /* An operator allows the next move to leave out the actors whose save fails. They start from storage. The move may also
+ drop the state of a slot, if the target cannot take it. */
     bool from_storage;
     /* The incarnation that gave the slots away because it was too busy or unhealthy. When the tracker evens out the numbers of
  slots, it counts these for that silo, so it does not move them back. 0: they count for their holder. */
     uint64_t counts_for;
+    /* During a move: the target has `refuses_slot_states`. So the holder gives the move up if the slot has a state. */
+    bool target_refuses_states;
+    /* With `target_refuses_states`: the slots leave a rejected build. So the holder drops their states, and the move goes on. */
+    bool drops_states;
+    /* The incarnation that last held the slots, if it ended without handing them over. 0: there was none, it is not known, or
+ `handed_over` is set. */
+    uint64_t previous_holder;
+    /* `holder` got the slots in a move. The record does not name their last holder, because that would split the groups. */
+    bool handed_over;
 } quark_version_v1_SlotGroup;
 
 /* What the tracker knows of the way from one silo to the `peer_port` of another. If a link to a target has a failure, the
@@ -159,8 +171,8 @@ extern "C" {
 #define _quark_version_v1_Homed_ARRAYSIZE ((quark_version_v1_Homed)(quark_version_v1_Homed_HOMED_CONTINUE+1))
 
 #define _quark_version_v1_MoveFailure_MIN quark_version_v1_MoveFailure_MOVE_FAILURE_UNSPECIFIED
-#define _quark_version_v1_MoveFailure_MAX quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY
-#define _quark_version_v1_MoveFailure_ARRAYSIZE ((quark_version_v1_MoveFailure)(quark_version_v1_MoveFailure_MOVE_FAILURE_NO_MEMORY+1))
+#define _quark_version_v1_MoveFailure_MAX quark_version_v1_MoveFailure_MOVE_FAILURE_STATE_REFUSED
+#define _quark_version_v1_MoveFailure_ARRAYSIZE ((quark_version_v1_MoveFailure)(quark_version_v1_MoveFailure_MOVE_FAILURE_STATE_REFUSED+1))
 
 #define quark_version_v1_SlotGroup_failure_ENUMTYPE quark_version_v1_MoveFailure
 
@@ -176,7 +188,7 @@ extern "C" {
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0}
+#define quark_version_v1_SlotGroup_init_default  {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_PeerLink_init_default   {0, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_HomeBlock_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_default  {{{NULL}, NULL}, {{NULL}, NULL}}
@@ -185,7 +197,7 @@ extern "C" {
 #define quark_version_v1_LoadReport_init_default {0, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_TypeLoad_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ActorLoad_init_default  {{{NULL}, NULL}, 0}
-#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0}
+#define quark_version_v1_SlotGroup_init_zero     {0, 0, 0, 0, 0, 0, 0, 0, _quark_version_v1_MoveFailure_MIN, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_PeerLink_init_zero      {0, 0, _quark_version_v1_MoveFailure_MIN}
 #define quark_version_v1_HomeBlock_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_HomeClaim_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}}
@@ -207,6 +219,10 @@ extern "C" {
 #define quark_version_v1_SlotGroup_failure_tag   9
 #define quark_version_v1_SlotGroup_from_storage_tag 10
 #define quark_version_v1_SlotGroup_counts_for_tag 11
+#define quark_version_v1_SlotGroup_target_refuses_states_tag 12
+#define quark_version_v1_SlotGroup_drops_states_tag 13
+#define quark_version_v1_SlotGroup_previous_holder_tag 14
+#define quark_version_v1_SlotGroup_handed_over_tag 15
 #define quark_version_v1_PeerLink_holder_tag     1
 #define quark_version_v1_PeerLink_target_tag     2
 #define quark_version_v1_PeerLink_failure_tag    3
@@ -249,7 +265,11 @@ X(a, STATIC,   SINGULAR, BOOL,     pinned,            7) \
 X(a, STATIC,   SINGULAR, BOOL,     overdue,           8) \
 X(a, STATIC,   SINGULAR, UENUM,    failure,           9) \
 X(a, STATIC,   SINGULAR, BOOL,     from_storage,     10) \
-X(a, STATIC,   SINGULAR, UINT64,   counts_for,       11)
+X(a, STATIC,   SINGULAR, UINT64,   counts_for,       11) \
+X(a, STATIC,   SINGULAR, BOOL,     target_refuses_states,  12) \
+X(a, STATIC,   SINGULAR, BOOL,     drops_states,     13) \
+X(a, STATIC,   SINGULAR, UINT64,   previous_holder,  14) \
+X(a, STATIC,   SINGULAR, BOOL,     handed_over,      15)
 #define quark_version_v1_SlotGroup_CALLBACK NULL
 #define quark_version_v1_SlotGroup_DEFAULT NULL
 
@@ -349,7 +369,7 @@ extern const pb_msgdesc_t quark_version_v1_ActorLoad_msg;
 /* quark_version_v1_ActorLoad_size depends on runtime parameters */
 #define quark_version_v1_MoveEnd_size            21
 #define quark_version_v1_PeerLink_size           24
-#define quark_version_v1_SlotGroup_size          71
+#define quark_version_v1_SlotGroup_size          88
 
 #ifdef __cplusplus
 } /* extern "C" */

@@ -243,6 +243,8 @@ typedef struct _quark_version_v1_SiloInfo {
     /* Output only: the calls of the last minute, if there were any. Only GetSilo and ListSilos have this field. */
     bool has_recent_calls;
     quark_version_v1_RecentCalls recent_calls;
+    /* With homed types: the silo cannot take a state that belongs to a slot as a whole. It can still take actors. */
+    bool refuses_slot_states;
 } quark_version_v1_SiloInfo;
 
 typedef struct _quark_version_v1_SiloInfo_LabelsEntry {
@@ -300,7 +302,7 @@ extern "C" {
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_default {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_default {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_BuildClaim_init_default, 0, false, quark_version_v1_RecentCalls_init_default}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_BuildClaim_init_default, 0, false, quark_version_v1_RecentCalls_init_default, 0}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
@@ -311,7 +313,7 @@ extern "C" {
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ClaimedBuild_init_zero  {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_BuildClaim_init_zero    {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, false, quark_version_v1_RecentCalls_init_zero}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, false, quark_version_v1_RecentCalls_init_zero, 0}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -391,6 +393,7 @@ extern "C" {
 #define quark_version_v1_SiloInfo_claim_tag      38
 #define quark_version_v1_SiloInfo_keeps_claim_tag 39
 #define quark_version_v1_SiloInfo_recent_calls_tag 40
+#define quark_version_v1_SiloInfo_refuses_slot_states_tag 41
 #define quark_version_v1_SiloInfo_LabelsEntry_key_tag 1
 #define quark_version_v1_SiloInfo_LabelsEntry_value_tag 2
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_key_tag 1
@@ -508,7 +511,8 @@ X(a, CALLBACK, SINGULAR, STRING,   service,          36) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  started_at,       37) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  claim,            38) \
 X(a, STATIC,   SINGULAR, BOOL,     keeps_claim,      39) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  recent_calls,     40)
+X(a, STATIC,   OPTIONAL, MESSAGE,  recent_calls,     40) \
+X(a, STATIC,   SINGULAR, BOOL,     refuses_slot_states,  41)
 #define quark_version_v1_SiloInfo_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloInfo_DEFAULT NULL
 #define quark_version_v1_SiloInfo_lease_ttl_MSGTYPE google_protobuf_Duration

@@ -412,7 +412,7 @@ void   quark__version__v1__actor_load__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__actor_load__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_descriptors[15] =
 {
   {
     "slots",
@@ -546,24 +546,76 @@ static const ProtobufCFieldDescriptor quark__version__v1__slot_group__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "target_refuses_states",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, target_refuses_states),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "drops_states",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, drops_states),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "previous_holder",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, previous_holder),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "handed_over",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SlotGroup, handed_over),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__slot_group__field_indices_by_name[] = {
   5,   /* field[5] = cancelled */
   10,   /* field[10] = counts_for */
+  12,   /* field[12] = drops_states */
   8,   /* field[8] = failure */
   9,   /* field[9] = from_storage */
+  14,   /* field[14] = handed_over */
   1,   /* field[1] = holder */
   7,   /* field[7] = overdue */
   6,   /* field[6] = pinned */
+  13,   /* field[13] = previous_holder */
   0,   /* field[0] = slots */
   3,   /* field[3] = target */
+  11,   /* field[11] = target_refuses_states */
   4,   /* field[4] = target_term */
   2,   /* field[2] = term */
 };
 static const ProtobufCIntRange quark__version__v1__slot_group__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
 {
@@ -573,7 +625,7 @@ const ProtobufCMessageDescriptor quark__version__v1__slot_group__descriptor =
   "Quark__Version__V1__SlotGroup",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SlotGroup),
-  11,
+  15,
   quark__version__v1__slot_group__field_descriptors,
   quark__version__v1__slot_group__field_indices_by_name,
   1,  quark__version__v1__slot_group__number_ranges,
@@ -1188,7 +1240,7 @@ const ProtobufCEnumDescriptor quark__version__v1__homed__descriptor =
   quark__version__v1__homed__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__move_failure__enum_values_by_number[8] =
+static const ProtobufCEnumValue quark__version__v1__move_failure__enum_values_by_number[9] =
 {
   { "MOVE_FAILURE_UNSPECIFIED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED", 0 },
   { "MOVE_FAILURE_UNREACHABLE", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNREACHABLE", 1 },
@@ -1198,17 +1250,19 @@ static const ProtobufCEnumValue quark__version__v1__move_failure__enum_values_by
   { "MOVE_FAILURE_TARGET_ENDING", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_TARGET_ENDING", 5 },
   { "MOVE_FAILURE_CANCELLED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_CANCELLED", 6 },
   { "MOVE_FAILURE_NO_MEMORY", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_MEMORY", 7 },
+  { "MOVE_FAILURE_STATE_REFUSED", "QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_STATE_REFUSED", 8 },
 };
 static const ProtobufCIntRange quark__version__v1__move_failure__value_ranges[] = {
-{0, 0},{0, 8}
+{0, 0},{0, 9}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__move_failure__enum_values_by_name[8] =
+static const ProtobufCEnumValueIndex quark__version__v1__move_failure__enum_values_by_name[9] =
 {
   { "MOVE_FAILURE_CALL_TOO_LONG", 4 },
   { "MOVE_FAILURE_CANCELLED", 6 },
   { "MOVE_FAILURE_NO_MEMORY", 7 },
   { "MOVE_FAILURE_NO_PROGRESS", 2 },
   { "MOVE_FAILURE_SAVE_FAILED", 3 },
+  { "MOVE_FAILURE_STATE_REFUSED", 8 },
   { "MOVE_FAILURE_TARGET_ENDING", 5 },
   { "MOVE_FAILURE_UNREACHABLE", 1 },
   { "MOVE_FAILURE_UNSPECIFIED", 0 },
@@ -1220,9 +1274,9 @@ const ProtobufCEnumDescriptor quark__version__v1__move_failure__descriptor =
   "MoveFailure",
   "Quark__Version__V1__MoveFailure",
   "quark.version.v1",
-  8,
+  9,
   quark__version__v1__move_failure__enum_values_by_number,
-  8,
+  9,
   quark__version__v1__move_failure__enum_values_by_name,
   1,
   quark__version__v1__move_failure__value_ranges,

@@ -78,7 +78,11 @@ typedef enum _Quark__Version__V1__MoveFailure {
   /*
    * The holder had no memory for the packets.
    */
-  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_MEMORY = 7
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_NO_MEMORY = 7,
+  /*
+   * The slot has a state, and the target cannot take it.
+   */
+  QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_STATE_REFUSED = 8
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__MOVE_FAILURE)
 } Quark__Version__V1__MoveFailure;
 
@@ -127,7 +131,8 @@ struct  Quark__Version__V1__SlotGroup
    */
   Quark__Version__V1__MoveFailure failure;
   /*
-   * An operator allows the next move to leave out the actors whose save fails. They start from storage.
+   * An operator allows the next move to leave out the actors whose save fails. They start from storage. The move may also
+   * drop the state of a slot, if the target cannot take it.
    */
   protobuf_c_boolean from_storage;
   /*
@@ -135,10 +140,27 @@ struct  Quark__Version__V1__SlotGroup
    * slots, it counts these for that silo, so it does not move them back. 0: they count for their holder.
    */
   uint64_t counts_for;
+  /*
+   * During a move: the target has `refuses_slot_states`. So the holder gives the move up if the slot has a state.
+   */
+  protobuf_c_boolean target_refuses_states;
+  /*
+   * With `target_refuses_states`: the slots leave a rejected build. So the holder drops their states, and the move goes on.
+   */
+  protobuf_c_boolean drops_states;
+  /*
+   * The incarnation that last held the slots, if it ended without handing them over. 0: there was none, it is not known, or
+   * `handed_over` is set.
+   */
+  uint64_t previous_holder;
+  /*
+   * `holder` got the slots in a move. The record does not name their last holder, because that would split the groups.
+   */
+  protobuf_c_boolean handed_over;
 };
 #define QUARK__VERSION__V1__SLOT_GROUP__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__slot_group__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, QUARK__VERSION__V1__MOVE_FAILURE__MOVE_FAILURE_UNSPECIFIED, 0, 0, 0, 0, 0, 0 }
 
 
 /*

@@ -1181,7 +1181,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[40] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[41] =
 {
   {
     "silo_id",
@@ -1663,6 +1663,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "refuses_slot_states",
+    41,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, refuses_slot_states),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   31,   /* field[31] = activity */
@@ -1690,6 +1702,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   4,   /* field[4] = port */
   28,   /* field[28] = predecessors */
   39,   /* field[39] = recent_calls */
+  40,   /* field[40] = refuses_slot_states */
   10,   /* field[10] = region_id */
   17,   /* field[17] = registered_at */
   6,   /* field[6] = scheduling */
@@ -1709,7 +1722,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 40 }
+  { 0, 41 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1719,7 +1732,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  40,
+  41,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   1,  quark__version__v1__silo_info__number_ranges,

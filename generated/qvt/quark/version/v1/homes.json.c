@@ -15,6 +15,10 @@ static const struct json_field quark_version_v1_slot_group_fields[] = {
     {"failure", ",\"failure\":", NULL, NULL},
     {"fromStorage", ",\"fromStorage\":", NULL, NULL},
     {"countsFor", ",\"countsFor\":", NULL, NULL},
+    {"targetRefusesStates", ",\"targetRefusesStates\":", NULL, NULL},
+    {"dropsStates", ",\"dropsStates\":", NULL, NULL},
+    {"previousHolder", ",\"previousHolder\":", NULL, NULL},
+    {"handedOver", ",\"handedOver\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_slot_group_json_type = {
     &quark__version__v1__slot_group__descriptor, quark_version_v1_slot_group_fields, false, NULL, NULL};

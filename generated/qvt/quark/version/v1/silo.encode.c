@@ -265,6 +265,12 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(put_quark_version_v1_recent_calls(out, message->recent_calls));
         QVT_TRY(wire_close(out, offset));
     }
+    {
+        QVT_TRY(RESERVE(out, 1 * WIRE_HEAD_MAX));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_uint(at, 41, message->refuses_slot_states != 0);
+        out->len = (size_t)(at - out->data);
+    }
     return QVT_OK;
 }
 
@@ -470,4 +476,5 @@ void silo_info_copy_input(Quark__Version__V1__SiloInfo *to, const Quark__Version
     to->peer_port = from->peer_port;
     to->peer_certificate = from->peer_certificate;
     to->service = from->service;
+    to->refuses_slot_states = from->refuses_slot_states;
 }

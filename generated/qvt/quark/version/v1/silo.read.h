@@ -72,6 +72,7 @@ struct silo_info_fields {
     bool keeps_claim;
     qvt_slice recent_calls;
     bool has_recent_calls;
+    bool refuses_slot_states;
 };
 
 static inline bool silo_info_read(struct silo_info_fields *out, qvt_slice bytes)
@@ -291,6 +292,11 @@ static inline bool silo_info_read(struct silo_info_fields *out, qvt_slice bytes)
             if (field.type == WIRE_BYTES) {
                 out->recent_calls = field.bytes;
                 out->has_recent_calls = true;
+            }
+            break;
+        case SILO_INFO_FIELD_REFUSES_SLOT_STATES:
+            if (field.type == WIRE_VARINT) {
+                out->refuses_slot_states = (bool)field.value;
             }
             break;
         default: break;

@@ -112,6 +112,7 @@ enum {
     BUILD_FIELD_LACKS_STATES = 14,
     BUILD_FIELD_REVERTED = 15,
     BUILD_FIELD_NAME = 16,
+    BUILD_FIELD_CUTS_OFF_CALLERS = 17,
 };
 
 /* quark.version.v1.Skip */

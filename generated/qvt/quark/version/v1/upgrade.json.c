@@ -20,6 +20,7 @@ static const struct json_field quark_version_v1_build_fields[] = {
     {"lacksStates", ",\"lacksStates\":", NULL, NULL},
     {"reverted", ",\"reverted\":", NULL, NULL},
     {"name", ",\"name\":", NULL, NULL},
+    {"cutsOffCallers", ",\"cutsOffCallers\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_json_type = {
     &quark__version__v1__build__descriptor, quark_version_v1_build_fields, false, NULL, NULL};

@@ -355,6 +355,7 @@ static const struct json_field quark_version_v1_get_routes_request_fields[] = {
     {"wait", ",\"wait\":", &google_protobuf_duration_json_type, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
     {"linearizable", ",\"linearizable\":", NULL, NULL},
+    {"look", ",\"look\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_routes_request_json_type = {
     &quark__version__v1__get_routes_request__descriptor, quark_version_v1_get_routes_request_fields, false, NULL, NULL};
