@@ -34,8 +34,8 @@ qvt_mutant(lease_not_awaited server/replica/homes/homes.c
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes)
 qvt_mutant(stay_under_old_term common/rules/homes/home_plan.c
-    ".holder = slot->holder, .term = HOME_TERM_NEW"
-    ".holder = slot->holder, .term = slot->term" --homes)
+    ".holder = slot->holder,\n                               .term = HOME_TERM_NEW"
+    ".holder = slot->holder,\n                               .term = slot->term" --homes)
 qvt_mutant(no_rest_after_load common/rules/homes/home_load.c
     "< (uint64_t)REST_US"
     "< 1" --homes)
