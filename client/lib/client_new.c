@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/mistyped_variables.h"
 #include "base/thread.h"
 #include "base/trim.h"
 #include "client/lib/core/channel.h"
@@ -56,7 +57,7 @@ static qvt_status open_endpoints(qvt_client *client, const char *const *endpoint
 {
     client->has_named_tracker = count > 0;
     if (count == 0) {
-        QVT_TRY(environment_check_near_miss(error));
+        QVT_TRY(mistyped_variables_check_endpoints(error));
         return open_local_tracker(client, error);
     }
 

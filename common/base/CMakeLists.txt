@@ -21,6 +21,7 @@ qvt_library(qvt_base
         histogram.c
         log.c
         message.c
+        mistyped_variables.c
         percent.c
         portable.c
         secret_file.c

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/mistyped_variables.h"
+
 const struct flag command_shared_flags[] = {
     {"--endpoint", "ADDR:PORT", "the tracker's address, or several with commas ($QVT_ENDPOINTS, else 127.0.0.1:7070)",
      OPTION(STRING, struct settings, endpoints)},
@@ -54,7 +56,7 @@ bool command_uses_tls(const struct settings *settings)
 
 qvt_status command_check_endpoints(const struct settings *settings, qvt_error *error)
 {
-    return settings->has_endpoints ? QVT_OK : environment_check_near_miss(error);
+    return settings->has_endpoints ? QVT_OK : mistyped_variables_check_endpoints(error);
 }
 
 uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise)

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/environment.h"
+#include "base/mistyped_variables.h"
 #include "base/utf8.h"
 #include "qvtctl/cli/ask.h"
 #include "qvtctl/cli/command.h"
@@ -30,7 +31,7 @@
 static void warn_of_unknown(void)
 {
     qvt_slice name;
-    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+    for (size_t cursor = 0; mistyped_variables_next(&cursor, &name);) {
         report_notice("warning: unknown variable %s is ignored", UTF8_SHORT(name));
     }
 }

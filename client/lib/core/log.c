@@ -4,6 +4,7 @@
 
 #include "base/environment.h"
 #include "base/log.h"
+#include "base/mistyped_variables.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/error_log.h"
 #include "rules/validate.h"
@@ -93,7 +94,7 @@ void log_misspelt_variables(qvt_client *client)
     const struct log log = log_of(client);
     qvt_slice name;
 
-    for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
+    for (size_t cursor = 0; mistyped_variables_next(&cursor, &name);) {
         log_write(&log, LOG_WARN, "unknown variable is ignored", log_slice("name", name),
                   log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_CLUSTER, QVT_TOKEN, QVT_TOKEN_FILE and "
                                       "QVT_CLIENT_TLS*"));
