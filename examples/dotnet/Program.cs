@@ -15,10 +15,8 @@ if (args.Length != 3 || !uint.TryParse(args[2], out uint port))
 }
 
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
-    signal.Cancel = stop.TrySetResult()
-);
-using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = stop.TrySetResult());
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, BeginToStop);
+using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, BeginToStop);
 
 var silo = new SiloInfo
 {
@@ -72,6 +70,13 @@ catch (Exception error) when (error is TrackerException or ArgumentException)
 
 Console.WriteLine("left");
 return 0;
+
+// A start script may pass on a signal that the silo has got too. So a second signal must not end the process.
+void BeginToStop(PosixSignalContext signal)
+{
+    signal.Cancel = true;
+    stop.TrySetResult();
+}
 
 // The silo serves on until its callers know that it ends, and a heartbeat has said that it is empty.
 static async Task DrainAsync(SiloLease lease)

@@ -7,7 +7,9 @@ namespace Upgrade;
 /// <summary>A process and what it printed. Disposing kills it.</summary>
 public sealed class Child : IDisposable
 {
-    private const int Sigterm = 15;
+    public const int Sigint = 2;
+    public const int Sigterm = 15;
+
     private readonly ConcurrentQueue<string> lines = new();
     private readonly Process process;
     private readonly Task reading;
@@ -46,9 +48,20 @@ public sealed class Child : IDisposable
         }
     }
 
-    /// <summary>Sends SIGTERM, and waits for the exit code 0.</summary>
-    public Task TerminateAsync() =>
-        !process.HasExited && Signal(process.Id, Sigterm) == 0 ? EndsWellAsync() : throw Fault("had ended by itself");
+    public void Send(int signal)
+    {
+        if (process.HasExited || Signal(process.Id, signal) != 0)
+        {
+            throw Fault("had ended by itself");
+        }
+    }
+
+    /// <summary>Sends the signal, and waits for the exit code 0.</summary>
+    public Task TerminateAsync(int signal = Sigterm)
+    {
+        Send(signal);
+        return EndsWellAsync();
+    }
 
     public void Dispose()
     {
