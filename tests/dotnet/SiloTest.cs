@@ -48,6 +48,7 @@ public abstract class SiloTest : TrackerTest
 
     /// <summary>
     /// Starts a silo, and waits until all silos know each other. <paramref name="setUp"/> must add the package.
+    /// The silo keeps Orleans' default grain directory, unless <paramref name="setUp"/> registers another one.
     /// </summary>
     protected async Task<TestSilo> StartHost(string name, Action<ISiloBuilder> setUp)
     {
@@ -59,6 +60,7 @@ public abstract class SiloTest : TrackerTest
                 orleans
                     .UseLocalhostClustering(port, gatewayPort: 0, primary)
                     .Configure<SiloOptions>(options => options.SiloName = name)
+                    .Configure<QuarkVersionOptions>(options => options.KeepDefaultDirectory = true)
                     .AddMemoryGrainStorageAsDefault()
                     .AddPlacementDirector<OwnPlacement, OwnDirector>()
             )
@@ -66,7 +68,16 @@ public abstract class SiloTest : TrackerTest
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>().AddSingleton<ParcelCheck>();
 
         var silo = new TestSilo(builder.Build());
-        await silo.Host.StartAsync();
+        try
+        {
+            await silo.Host.StartAsync();
+        }
+        catch
+        {
+            await silo.DisposeAsync();
+            throw;
+        }
+
         silos.Add(silo);
         await Wait.Until(() =>
             silos.All(each => each.Get<IClusterManifestProvider>().Current.Silos.Count == silos.Count)

@@ -67,6 +67,23 @@ public sealed class UpgradeFaultTests(ITestOutputHelper output)
         );
     }
 
+    [Theory]
+    [InlineData(GrainDirectory.Default)]
+    [InlineData(GrainDirectory.Redis)]
+    public async Task ASiloThatBringsTheDistributedDirectoryExitsAndCostsNothing(GrainDirectory running)
+    {
+        await using var cluster = new Cluster($"refused-by-{running}", output.WriteLine, running);
+        await cluster.StartAsync(oldSilos: 1, withPackage: true, Grains, CallsPerSecond);
+
+        var ended = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            cluster.StartSiloAsync("new-1", build: 2, ownDirectory: GrainDirectory.Distributed)
+        );
+        Assert.Contains("This silo does not join the cluster", ended.Message);
+
+        await cluster.CallAllAsync();
+        Assert.True((await cluster.FinishAsync()).IsFlawless);
+    }
+
     private static async Task StartRollout(Cluster cluster)
     {
         await cluster.StartAsync(oldSilos: 2, withPackage: true, Grains, CallsPerSecond);

@@ -7,10 +7,10 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private const int CallsPerSecond = 2000;
 
     [Fact, Trait("Length", "slow")]
-    public Task AnUpgradeLosesNothing() => UpgradeFlawlessly(GrainDirectory.Redis);
+    public Task AnUpgradeLosesNothing() => UpgradeFlawlessly(GrainDirectory.Distributed);
 
     [Fact, Trait("Length", "soak")]
-    public Task AnUpgradeWithTheDistributedDirectoryLosesNothing() => UpgradeFlawlessly(GrainDirectory.Distributed);
+    public Task AnUpgradeWithTheDirectoryInRedisLosesNothing() => UpgradeFlawlessly(GrainDirectory.Redis);
 
     [Fact, Trait("Length", "soak")]
     public async Task WithoutThePackageMostGrainsLoseTheirMemory()

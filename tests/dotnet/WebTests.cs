@@ -190,6 +190,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(server => server.Listen(IPAddress.Loopback, webPort));
         builder.Configuration["QuarkVersions:WebPort"] = $"{webPort}";
+        builder.Configuration["QuarkVersions:KeepDefaultDirectory"] = "true";
         builder.UseOrleans(orleans =>
             orleans
                 .UseLocalhostClustering(port, gatewayPort: 0, primary)

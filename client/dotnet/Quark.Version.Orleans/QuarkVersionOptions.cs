@@ -12,6 +12,12 @@ public sealed class QuarkVersionOptions : TrackerOptions
     public bool Enabled { get; set; } = true;
 
     /// <summary>
+    /// Lets the silo start with Orleans' default grain directory. Whenever a silo stops, that directory deactivates
+    /// grains on the other silos, which lose their unsaved state. A directory that you register still applies.
+    /// </summary>
+    public bool KeepDefaultDirectory { get; set; }
+
+    /// <summary>
     /// The silo's id in the tracker. No other running silo may have it. Default: Orleans' <c>SiloName</c>.
     /// </summary>
     public string? SiloId { get; set; }

@@ -1,5 +1,5 @@
 // One silo of the upgrade. Without --tracker, it runs as plain Orleans.
-// usage: Counters --name NAME --port PORT --gateway PORT --redis HOST:PORT --directory Redis|Default|Distributed
+// usage: Counters --name NAME --port PORT --gateway PORT --redis HOST:PORT --directory Distributed|Redis|Default
 //                 [--tracker URL]
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,19 +25,19 @@ builder.UseOrleans(silo =>
         .AddRedisGrainStorageAsDefault(options => options.ConfigurationOptions = redis);
     switch (Flag("directory"))
     {
-        case "Redis":
-            silo.UseRedisGrainDirectoryAsDefault(options => options.ConfigurationOptions = redis);
-            break;
         case "Distributed":
 #pragma warning disable ORLEANSEXP003 // Orleans calls this directory experimental.
             silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
             break;
+        case "Redis":
+            silo.UseRedisGrainDirectoryAsDefault(options => options.ConfigurationOptions = redis);
+            break;
     }
 
     if (builder.Configuration["tracker"] is { } tracker)
     {
-        silo.UseQuarkVersions(tracker);
+        silo.UseQuarkVersions(tracker, options => options.KeepDefaultDirectory = Flag("directory") == "Default");
     }
 });
 await builder.Build().RunAsync();

@@ -11,16 +11,16 @@ namespace Upgrade;
 /// <summary>Where Orleans notes which silo has a grain.</summary>
 public enum GrainDirectory
 {
+    Distributed,
     Redis,
     Default,
-    Distributed,
 }
 
 /// <summary>
 /// Redis, a tracker, silos in processes of their own, and an Orleans client with a load.
 /// The silos' logs go to build/log/orleans.
 /// </summary>
-public sealed class Cluster(string title, Action<string> print, GrainDirectory directory = GrainDirectory.Redis)
+public sealed class Cluster(string title, Action<string> print, GrainDirectory directory = GrainDirectory.Distributed)
     : IAsyncDisposable
 {
     private readonly int redisPort = Places.FreePort();
@@ -71,7 +71,7 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
         await CallAllAsync();
     }
 
-    public Task StartSiloAsync(string name, int build, bool withPackage = true)
+    public Task StartSiloAsync(string name, int build, bool withPackage = true, GrainDirectory? ownDirectory = null)
     {
         Say($"start {name} with build {build}.0.0{(withPackage ? "" : ", without the package")}");
         string[] tracker = withPackage ? ["--tracker", Tracker.Address] : [];
@@ -84,7 +84,7 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
                 "--redis",
                 Redis,
                 "--directory",
-                $"{directory}",
+                $"{ownDirectory ?? directory}",
                 "--port",
                 $"{Places.FreePort()}",
                 "--gateway",

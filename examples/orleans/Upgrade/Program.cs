@@ -5,7 +5,7 @@ using Upgrade;
 int grains = 10_000;
 int rate = 2000;
 bool withPackage = true;
-GrainDirectory directory = GrainDirectory.Redis;
+GrainDirectory directory = GrainDirectory.Distributed;
 
 for (var words = new Queue<string>(args); words.TryDequeue(out string? flag); )
 {
@@ -23,7 +23,7 @@ for (var words = new Queue<string>(args); words.TryDequeue(out string? flag); )
             Console.Error.WriteLine($"{flag}: unknown flag, or a wrong value");
             Console.Error.WriteLine(
                 "usage: ./dev demo orleans [--without-package] [--grains N] [--rate CALLS-A-SECOND] "
-                    + "[--directory redis|default|distributed]"
+                    + "[--directory distributed|redis|default]"
             );
             return 2;
     }

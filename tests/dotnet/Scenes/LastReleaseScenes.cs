@@ -56,6 +56,17 @@ public sealed class LastReleaseScenes(LastRelease earlier, ITestOutputHelper out
     [Theory]
     [InlineData("old")]
     [InlineData("new")]
+    public async Task SilosThatKeepTheDefaultDirectoryWorkBesideTheEarlierPackage(string earlierBuild)
+    {
+        await StartOld(WithEarlierPackageIf(earlierBuild, Build.Old with { HasDefaultDirectory = true }));
+        await AddUsers<ICart>(100, cart => Clerk.Use(cart));
+        await Release(WithEarlierPackageIf(earlierBuild, Build.Unchanged with { HasDefaultDirectory = true }));
+        await Completes();
+    }
+
+    [Theory]
+    [InlineData("old")]
+    [InlineData("new")]
     public async Task ABrokenBuildIsRolledBackIfOneBuildHasTheEarlierPackage(string earlierBuild)
     {
         await StartOld(WithEarlierPackageIf(earlierBuild, Build.Old));

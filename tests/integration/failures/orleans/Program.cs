@@ -24,6 +24,7 @@ else
     var first = new IPEndPoint(IPAddress.Loopback, flags.GetValue<int>("first"));
     builder.UseOrleans(silo =>
         silo.UseLocalhostClustering(flags.GetValue<int>("port"), flags.GetValue<int>("gateway"), first)
+            .AddDistributedGrainDirectory()
             .UseQuarkVersions()
     );
 
