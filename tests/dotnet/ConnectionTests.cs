@@ -15,6 +15,9 @@ public sealed class ConnectionTests : TrackerTest
         (string Text, Action<QuarkVersionOptions> Spoil)[] cases =
         [
             ("names no tracker", options => options.Endpoints = " , "),
+            ("only libqvt has a tracker inside the process", options => options.Endpoints = "local"),
+            ("Cluster is \"..\"", options => options.Cluster = ".."),
+            ("a cluster's name is 1 to 64", options => options.Cluster = new string('a', 65)),
             ("an address is", options => options.Endpoints = "localhost"),
             ("an address is", options => options.Endpoints = "localhost:70000"),
             ("an address is", options => options.Endpoints += "/v1"),

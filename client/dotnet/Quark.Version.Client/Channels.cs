@@ -45,6 +45,13 @@ internal static partial class Channels
 
     private static Uri ParseAddress(string text, bool wantsTls)
     {
+        if (text == "local")
+        {
+            throw new ArgumentException(
+                "Endpoints or QVT_ENDPOINTS says \"local\", but only libqvt has a tracker inside the process; "
+                    + "start qvtd and give its address, such as http://localhost:7070"
+            );
+        }
         if (text.Contains('@'))
         {
             throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");

@@ -81,7 +81,7 @@ internal sealed class Queries(string cluster) : Interceptor
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation
     )
     {
-        if (request is not FindCompatibleSilosRequest { Look: false } find || NameOf(find.Cluster) != NameOf(cluster))
+        if (request is not FindCompatibleSilosRequest { Look: false } find || find.Cluster != cluster)
         {
             return continuation(request, context);
         }
@@ -108,8 +108,6 @@ internal sealed class Queries(string cluster) : Interceptor
             return answer;
         }
     }
-
-    private static string NameOf(string cluster) => cluster.Length > 0 ? cluster : "default";
 
     private static DemandCount QueryOf(FindCompatibleSilosRequest find)
     {

@@ -222,12 +222,7 @@ public sealed class SiloLease : IAsyncDisposable
 
         try
         {
-            var request = new UnregisterSiloRequest
-            {
-                Cluster = client.Cluster,
-                SiloId = silo.SiloId,
-                Incarnation = held.Incarnation,
-            };
+            var request = new UnregisterSiloRequest { SiloId = silo.SiloId, Incarnation = held.Incarnation };
             await client.CallAsync((tracker, call) => tracker.UnregisterSiloAsync(request, call)).ConfigureAwait(false);
         }
         catch (TrackerException error)
@@ -309,7 +304,6 @@ public sealed class SiloLease : IAsyncDisposable
         {
             var request = new DrainSiloRequest
             {
-                Cluster = client.Cluster,
                 SiloId = silo.SiloId,
                 Incarnation = record.Incarnation,
                 Timeout = time,
@@ -370,7 +364,6 @@ public sealed class SiloLease : IAsyncDisposable
         described.Status = status;
         var request = new RegisterSiloRequest
         {
-            Cluster = client.Cluster,
             Silo = described,
             Held = held,
             Claim = claim,
@@ -406,7 +399,6 @@ public sealed class SiloLease : IAsyncDisposable
         Activity? activity = Activity?.Invoke();
         var request = new HeartbeatRequest
         {
-            Cluster = client.Cluster,
             SiloId = silo.SiloId,
             Incarnation = incarnation,
             Activity = activity,

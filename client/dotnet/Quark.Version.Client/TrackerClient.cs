@@ -19,6 +19,7 @@ public sealed class TrackerClient : IDisposable
 {
     private readonly TrackerOptions settings;
     private readonly BearerToken token;
+    private readonly OwnCluster ownCluster;
 
     /// <summary>Checks the options and reads their files. The first call connects.</summary>
     /// <exception cref="ArgumentException">An option is wrong. The message names it.</exception>
@@ -33,11 +34,12 @@ public sealed class TrackerClient : IDisposable
         settings = options;
         Logger = logger ?? NullLogger.Instance;
         token = new BearerToken(options);
+        ownCluster = new OwnCluster(Cluster);
         Queries = new Queries(Cluster);
         Trackers = new Trackers(options, Logger, resolve);
     }
 
-    /// <summary>The cluster of leases and watches. Put it into your own requests too.</summary>
+    /// <summary>The cluster of leases, of watches, and of each request that names no cluster.</summary>
     public string Cluster { get; }
 
     internal ILogger Logger { get; }
@@ -65,7 +67,7 @@ public sealed class TrackerClient : IDisposable
     /// The answer is the route of the actor's slot, so equally good silos share the actors.
     /// Without an actor id, each pick takes a random slot. Each pick asks the tracker.
     /// </summary>
-    /// <param name="request">As for a find. Without a cluster, it is about that of this client.</param>
+    /// <param name="request">As for a find.</param>
     /// <param name="cancel">Ends the call.</param>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
     public async Task<FindCompatibleSilosResponse> PickAsync(
@@ -75,7 +77,6 @@ public sealed class TrackerClient : IDisposable
     {
         FindCompatibleSilosRequest pick = request.Clone();
         pick.Pick = true;
-        pick.Cluster = request.Cluster.Length > 0 ? request.Cluster : Cluster;
 
         return await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel)
             .ConfigureAwait(false);
@@ -128,7 +129,7 @@ public sealed class TrackerClient : IDisposable
 
             async Task AskAsync(CallOptions options)
             {
-                var tracker = new VersionTrackerClient(connection.Channel.Intercept(requestId, Queries));
+                var tracker = new VersionTrackerClient(connection.Channel.Intercept(ownCluster, requestId, Queries));
                 using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + timeout));
                 answer = await call.ConfigureAwait(false);
             }

@@ -1,18 +1,30 @@
+using System.Text.RegularExpressions;
+
 namespace Quark.Version.Client;
 
 /// <summary>
 /// Where the trackers are, and what a client shows them. The defaults come from the variables of qvtctl.
 /// </summary>
-public class TrackerOptions
+public partial class TrackerOptions
 {
+    private const string ClusterVariable = "QVT_CLUSTER";
+
+    private readonly string? clusterOfEnvironment = Variable(ClusterVariable);
+
     /// <summary>
     /// The gRPC addresses, with commas between them: <c>http://HOST:PORT</c>, <c>https://HOST:PORT</c>,
     /// <c>dns:///HOST:PORT</c> or <c>HOST:PORT</c>. Each may stand for several trackers. Default: QVT_ENDPOINTS.
     /// </summary>
     public string? Endpoints { get; set; } = Variable("QVT_ENDPOINTS");
 
-    /// <summary>The tracker's name for the cluster.</summary>
-    public string Cluster { get; set; } = "default";
+    /// <summary>
+    /// The tracker's name for the cluster. If it is not set or empty: QVT_CLUSTER, or else <c>default</c>.
+    /// </summary>
+    public string Cluster
+    {
+        get => string.IsNullOrEmpty(field) ? clusterOfEnvironment ?? "default" : field;
+        set;
+    }
 
     /// <summary>The token. If neither this nor <see cref="TokenFile"/> is set, the client takes QVT_TOKEN.</summary>
     public string? Token { get; set; }
@@ -56,10 +68,22 @@ public class TrackerOptions
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Checks the numbers and times. <see cref="TrackerClient"/> calls this, and checks addresses and files.
+    /// Checks names, numbers and times. <see cref="TrackerClient"/> calls this, and checks addresses and files.
     /// </summary>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
-    public virtual void Validate() => CheckTime(nameof(CallTimeout), CallTimeout);
+    public virtual void Validate()
+    {
+        CheckTime(nameof(CallTimeout), CallTimeout);
+
+        // The tracker checks the name too, but a silo also starts while no tracker answers.
+        if (!ClusterForm().IsMatch(Cluster) || Cluster is "." or "..")
+        {
+            string source = Cluster == clusterOfEnvironment ? ClusterVariable : nameof(Cluster);
+            throw new ArgumentException(
+                $"{source} is \"{Cluster}\"; a cluster's name is 1 to 64 of A-Z a-z 0-9 . _ -, not . or .."
+            );
+        }
+    }
 
     /// <summary>Throws unless the time is above zero and at most an hour.</summary>
     protected static void CheckTime(string option, TimeSpan time)
@@ -70,9 +94,23 @@ public class TrackerOptions
         }
     }
 
-    internal static string? Variable(string name) =>
-        Environment.GetEnvironmentVariable(name)?.Trim() is { Length: > 0 } value ? value : null;
+    /// <summary>Null if the variable is not set, or if nothing is left of it without blanks and quotes.</summary>
+    internal static string? Variable(string name) => TrimmedVariable(name) is { Length: > 0 } value ? value : null;
 
     // An empty value is refused later. If it meant "no TLS", a slip in a deployment would send the token in the clear.
-    private static string? TlsVariable(string name) => Environment.GetEnvironmentVariable(name)?.Trim();
+    private static string? TlsVariable(string name) => TrimmedVariable(name);
+
+    // Docker's --env-file leaves the quotes around a value. libqvt and qvtctl remove them too.
+    private static string? TrimmedVariable(string name)
+    {
+        string? value = Environment.GetEnvironmentVariable(name)?.Trim();
+        if (value is ['"' or '\'', _, ..] && value.IndexOf(value[0], 1) == value.Length - 1)
+        {
+            return value[1..^1].Trim();
+        }
+        return value;
+    }
+
+    [GeneratedRegex(@"^[A-Za-z0-9._-]{1,64}\z")]
+    private static partial Regex ClusterForm();
 }
