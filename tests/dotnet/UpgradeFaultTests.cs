@@ -23,9 +23,9 @@ public sealed class UpgradeFaultTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task AKilledSiloCostsOnlyTheMemoryOfItsOwnGrains()
+    public async Task WithRedisAKilledSiloCostsOnlyTheMemoryOfItsOwnGrains()
     {
-        await using var cluster = new Cluster("killed", output.WriteLine);
+        await using var cluster = new Cluster("killed-Redis", output.WriteLine, GrainDirectory.Redis);
         await StartRollout(cluster);
         var (victim, itsGrains) = cluster.Load.Spread.Where(silo => silo.Key != "new-1").MaxBy(silo => silo.Value);
 
@@ -36,6 +36,20 @@ public sealed class UpgradeFaultTests(ITestOutputHelper output)
             (0, 0, itsGrains, 0),
             (figures.WrongBuild, figures.StoredLost, figures.MemoryLost, figures.Doubled)
         );
+    }
+
+    // Until Orleans declares the killed silo dead, its part of the directory takes no entries.
+    // So a grain that moves in that time may lose its memory too.
+    [Fact]
+    public async Task WithTheDistributedDirectoryAKilledSiloCostsNoStoredStateAndDoublesNoGrain()
+    {
+        await using var cluster = new Cluster("killed-Distributed", output.WriteLine, GrainDirectory.Distributed);
+        await StartRollout(cluster);
+
+        cluster.KillSilo("old-1");
+        await Shift(cluster, "rollout advance counter", 100);
+        Figures figures = await cluster.FinishAsync();
+        Assert.Equal((0, 0, 0), (figures.WrongBuild, figures.StoredLost, figures.Doubled));
     }
 
     [Fact]
