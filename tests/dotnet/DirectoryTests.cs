@@ -114,10 +114,7 @@ public sealed class DirectoryChoiceTests : SiloTest
     }
 }
 
-/// <remarks>
-/// After a failed start, Orleans' distributed directory runs in an endless loop until the process ends.
-/// So <see cref="UpgradeFaultTests"/> starts such silos, as processes.
-/// </remarks>
+/// <remarks><see cref="UpgradeFaultTests"/> has the refusal of the distributed directory, with processes.</remarks>
 public sealed class DirectoryRefusalTests : DirectoryTest
 {
     [Theory]
@@ -141,7 +138,6 @@ public sealed class DirectoryRefusalTests : DirectoryTest
 
         // Each grain has kept its memory.
         Assert.All(await old.Ask("local", Keys), answer => Assert.Equal(("old", 2), answer));
-        Assert.Equal(Quark.Version.V1.SiloStatus.Dead, (await RecordOf("new"))?.Status);
     }
 }
 

@@ -67,17 +67,10 @@ public abstract class SiloTest : TrackerTest
         );
         builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>().AddSingleton<ParcelCheck>();
 
+        // A silo whose start fails is not disposed. Orleans does not stop its loops, and they would then run without a
+        // pause until the process ends.
         var silo = new TestSilo(builder.Build());
-        try
-        {
-            await silo.Host.StartAsync();
-        }
-        catch
-        {
-            await silo.DisposeAsync();
-            throw;
-        }
-
+        await silo.Host.StartAsync();
         silos.Add(silo);
         await Wait.Until(() =>
             silos.All(each => each.Get<IClusterManifestProvider>().Current.Silos.Count == silos.Count)
