@@ -29,6 +29,14 @@ class LogsAndEnvironment(harness.TestCase):
                 return line
         self.fail(f"{parts} did not come")
 
+    def refusal(self, **variables):
+        """The error of qvt_silo_start, which the example prints before it exits."""
+        silo = self.silo(**variables)
+        while (line := silo.read_line()).startswith("libqvt: "):
+            pass
+        self.assertEqual(1, silo.process.wait(harness.PATIENCE_S))
+        return line
+
     def test_it_says_that_the_silo_is_registered_and_who_took_its_id(self):
         server = self.serve(long_leases=False)
         silo = self.silo(QVT_ENDPOINTS=f"http://{server.grpc}/")
@@ -78,14 +86,13 @@ class LogsAndEnvironment(harness.TestCase):
         self.assertEqual({"blue": "staged\n", "default": ""}, listed)
 
     def test_it_refuses_a_cluster_name_that_no_tracker_accepts(self):
-        self.reads(self.silo(QVT_CLUSTER="two words"), "QVT_CLUSTER")
+        self.assertIn('QVT_CLUSTER: "two words"', self.refusal(QVT_CLUSTER="two words"))
 
     def test_it_refuses_the_local_tracker_if_the_name_of_the_variable_is_mistyped(self):
         for name in "QVT_ENDPOINT", "QVT_END_POINTS", "qvt_endpoints", "QTV_ENDPOINTS":
             with self.subTest(name):
-                silo = self.silo(**{name: "127.0.0.1:1"}, QVT_ENDPOINTS="")
-                self.reads(silo, f"{name} is set", "rename the variable to QVT_ENDPOINTS")
-                self.assertEqual(1, silo.process.wait(harness.PATIENCE_S))
+                refusal = self.refusal(**{name: "127.0.0.1:1"}, QVT_ENDPOINTS="")
+                self.assertRegex(refusal, f"{name} is set, .* rename the variable to QVT_ENDPOINTS")
 
     def test_a_mistyped_variable_beside_the_right_one_is_only_logged(self):
         self.reads(self.silo(QVT_ENDPOINT="127.0.0.1:1", QVT_ENDPOINTS="local"), "local_tracker")
