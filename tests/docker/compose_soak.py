@@ -345,8 +345,7 @@ class Slow(Release):
         self.start_shop()
         text, first = self.file.read_text(), self.containers()
         for line, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes"),
-                            ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network"),
-                            ("pre_start: [{command: /shop}]", "pre_start")):
+                            ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network")):
             self.assertIn(error, self.release(2, "stop_grace_period: 31m", line))
             self.file.write_text(text)
         self.assertIn("without a value", self.release(2, "QVT_BUILD:", "QVT_BUILD: fixed"))

@@ -37,6 +37,7 @@ class Agent(WithAgent):
                                ("mac_address: '02:00:00:00:00:01'", "has a mac_address"),
                                ("networks: {default: {mac_address: '02:00:00:00:00:01'}}", "has a mac_address"),
                                ("pre_start: [{command: /app migrate}]", "pre_start"),
+                               ("pre_start: [{command: /app migrate}], environment: [QVT_BUILD]", "pre_start"),
                                ("networks: [back]", "shares no network with qvt-agent")):
             self.project.write("more.yaml", f"services: {{shop: {{{setting}}}}}\nnetworks: {{back: }}\n")
             self.assertIn(error, self.release(2, "-f compose.yaml -f more.yaml"))
