@@ -35,8 +35,8 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 bool reporter_apply_answer(struct reporter *reporter, struct roster *roster);
 
 /* Call this when the proxy has the plan. It begins a report if a second has passed, or if something has changed
- * that a silo may wait for. False: the proxy must not acknowledge the plan yet, because the
- * answer may end the pins of a silo that has begun to drain. */
+ * that a silo may wait for. False: the proxy must not acknowledge the plan yet, because the answer may end the pins of
+ * a silo that has begun to drain. */
 bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, const struct proxy_plan *plan,
                           int64_t now_ms);
 

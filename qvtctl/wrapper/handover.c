@@ -160,6 +160,8 @@ qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, q
             finish_transfer(transfer, QVT_OK);
         }
         transfer->copy.exists |= state.len > 0;
+        transfer->copy.incarnation =
+            handover->incarnation; /* the silo may lose its lease before it sees the handover */
     }
     const qvt_status status = result_of(transfer);
     pthread_mutex_unlock(&handover->lock);
@@ -183,8 +185,7 @@ static void mark_copy(struct handover *handover, struct transfer *transfer, bool
 }
 
 /* If the previous holder is an earlier incarnation of this wrapper, the program's copy is still the newest. */
-static void record_arrival(struct handover *handover, struct transfer *transfer, const struct slot_arrival *arrival,
-                           uint64_t incarnation)
+static void record_arrival(struct handover *handover, struct transfer *transfer, const struct slot_arrival *arrival)
 {
     struct slot_copy *copy = &transfer->copy;
     const bool was_elsewhere =
@@ -202,7 +203,7 @@ static void record_arrival(struct handover *handover, struct transfer *transfer,
 
     copy->exists = true;
     copy->arrival_term = arrival->term;
-    copy->incarnation = incarnation;
+    copy->incarnation = handover->incarnation;
 }
 
 void handover_on_held(struct handover *handover, const qvt_held_slots *held)
@@ -211,10 +212,11 @@ void handover_on_held(struct handover *handover, const qvt_held_slots *held)
     struct transfer *transfers = transfers_of(handover, held->actor_type);
 
     pthread_mutex_lock(&handover->lock);
+    handover->incarnation = slots->incarnation;
     for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
         const struct slot_arrival *arrival = &slots->arrivals[slot];
         if (arrival->term != 0 && arrival->term != transfers[slot].copy.arrival_term) {
-            record_arrival(handover, &transfers[slot], arrival, slots->incarnation);
+            record_arrival(handover, &transfers[slot], arrival);
         }
     }
     pthread_mutex_unlock(&handover->lock);

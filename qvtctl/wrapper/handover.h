@@ -15,7 +15,7 @@ struct slot_copy {
     bool exists;           /* the program may have a state of this slot */
     bool is_outdated;      /* another silo has held the slot since, and no --take has replaced the state yet */
     uint64_t arrival_term; /* the term under which the silo last got the slot */
-    uint64_t incarnation;  /* the incarnation that got the slot then */
+    uint64_t incarnation;  /* the incarnation that last got the slot or its state */
 };
 
 /* One slot's state on its way to or from the program, in the slot's last move. */
@@ -39,6 +39,7 @@ struct handover {
     void *data;
     pthread_mutex_t lock;       /* guards the transfers */
     struct transfer *transfers; /* HOME_SLOTS for each of the silo's types */
+    uint64_t incarnation;       /* the silo's, as of the last handover_on_held; the lock guards it too */
     struct runner {
         struct periodic_command command;
         enum periodic_result result;
