@@ -218,8 +218,11 @@ static enum exit_code show_actor_move(const void *message)
     struct text_table table = TABLE_INIT(2);
     if (answer->home == NULL) {
         table_add_text(&table, "from storage");
-        table_add_format(&table, "%" PRIu32 " slots may move although a save fails, or the target refuses their state",
-                         answer->from_storage_slots);
+        table_add_format(
+            &table,
+            "%" PRIu32
+            " slots may move although a save fails or the target refuses their state; that state is then lost",
+            answer->from_storage_slots);
         return table_show(&table);
     }
 

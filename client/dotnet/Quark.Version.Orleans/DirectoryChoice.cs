@@ -45,7 +45,8 @@ internal sealed class DirectoryChoice(IServiceProviderIsKeyedService services, I
                     + "deactivates grains on the other silos, and these grains lose their unsaved state. "
                     + "Call AddDistributedGrainDirectory or UseRedisGrainDirectoryAsDefault, "
                     + "and stop all running silos before you start the first new one. "
-                    + "To keep the default directory and accept the loss, set the option KeepDefaultDirectory"
+                    + "To keep the default directory and accept the loss, "
+                    + "set the option KeepDefaultDirectory in UseQuarkVersions"
             );
         }
         return Task.CompletedTask;

@@ -117,8 +117,14 @@ void log_local_tracker(qvt_client *client)
     if (client->options.on_log == NULL && atomic_flag_test_and_set(&was_logged)) {
         return; /* tests make many clients: one line on stderr is enough */
     }
-    log_write(&log, LOG_INFO, "local_tracker", log_text("reason", "no_endpoints"),
-              log_text("message", "other processes cannot see this one, because QVT_ENDPOINTS names no tracker"));
+
+    if (client->has_named_tracker) {
+        log_write(&log, LOG_INFO, "local_tracker", log_text("reason", "named"),
+                  log_text("message", "other processes cannot see this one, because its endpoint is local"));
+    } else {
+        log_write(&log, LOG_INFO, "local_tracker", log_text("reason", "no_endpoints"),
+                  log_text("message", "other processes cannot see this one, because QVT_ENDPOINTS names no tracker"));
+    }
 }
 
 void log_registered(qvt_client *client, const char *silo_id)
