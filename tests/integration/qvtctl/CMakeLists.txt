@@ -58,7 +58,7 @@ function(sampled_tests name)
     endif()
 endfunction()
 
-qvtctl_tests(FILES slot_states route choice pins pin_cookie proxy_role proxy_listener proxy_run proxy_surroundings)
+qvtctl_tests(FILES route choice pins pin_cookie proxy_role proxy_listener proxy_run proxy_surroundings)
 qvtctl_tests(long soak FILES any_program cookie_prefixes earlier_users)
 qvtctl_tests(soak FILES idle_connections many_streams)
 
@@ -75,6 +75,9 @@ sampled_tests(proxy CI
 sampled_tests(release_advice CI Advice)
 sampled_tests(release_output CI Output.test_a_good_release_with_a_trial_has_at_most_eight_lines)
 sampled_tests(sites CI OpenTabs)
+sampled_tests(slot_states CI Rollbacks Visitors LostLeases.test_the_copy_is_kept_if_no_other_silo_has_held_the_slot
+    OutdatedCopies.test_after_a_crash_the_slots_file_lists_a_slot_only_when_its_copy_is_empty
+    Refusals.test_only_empty_slots_move_until_the_operator_gives_the_states_up)
 sampled_tests(starting CI Starting.test_a_pin_holds_while_a_new_proxy_waits_for_a_slow_check)
 sampled_tests(testers CI Tracker Proxy.test_only_the_token_leads_to_the_target_until_a_rollback)
 sampled_tests(trial CI Pages.test_a_broken_build_is_rolled_back_with_its_first_fault SLOW LastingFaults)
