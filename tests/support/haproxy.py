@@ -165,12 +165,12 @@ class WebSocket:
 class Haproxy:
     """One process, with the configurations that qvtctl prints."""
 
-    def __init__(self, folder: str, qvtctl: Path = harness.QVTCTL) -> None:
+    def __init__(self, folder: str, qvtctl: Path = harness.QVTCTL, threads: int = 2) -> None:
         self.qvtctl = str(qvtctl)
         self.folder = Path(folder)
         self.socket = str(self.folder / "admin.sock")
         self.config = self.folder / "haproxy.cfg"
-        self.config.write_text("global\n    nbthread 2\n    maxconn 1000\n")
+        self.config.write_text(f"global\n    nbthread {threads}\n    maxconn 1000\n")
         self.processes: list[subprocess.Popen[bytes]] = []
 
     def configure(self, actor_type: str, *flags: str, address: str = "127.0.0.1") -> int:

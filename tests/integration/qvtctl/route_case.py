@@ -13,9 +13,11 @@ IDS = ODD_IDS + [f"order-{number}" for number in range(2000 - len(ODD_IDS))]
 
 
 class RouteCase(DrainCase, homes_case.HomesCase):
+    haproxy_threads = 2
+
     def setUp(self):
         super().setUp()
-        self.haproxy = Haproxy(self.folder)
+        self.haproxy = Haproxy(self.folder, threads=self.haproxy_threads)
         self.addCleanup(self.haproxy.kill)
 
     def begin(self, *args, flags=(), **more):
