@@ -474,12 +474,14 @@ static void log_put(struct cluster *cluster, uint32_t event, struct image *image
 }
 
 /* If an audit entry has another event than its change, it records a side effect, such as the start of a rollout in a
- * registration. An entry that is put back is older than its change, and gets no line. */
+ * registration. An entry that is put back is older than its change, and gets no line. A change without an event
+ * only confirms a value, and gets none either. */
 static void write_entry(const struct cluster *cluster, const struct change *change, const struct image *image)
 {
     const struct audit_view entry = audit_view(image);
-    if (entry.event != change->event && entry.time_us == change->time_us &&
-        entry.event < sizeof(EVENTS) / sizeof(EVENTS[0]) && EVENTS[entry.event].name != NULL) {
+    const bool is_side_effect = change->event != CHANGE_EVENT_UNSPECIFIED && entry.event != change->event;
+    if (is_side_effect && entry.time_us == change->time_us && entry.event < sizeof(EVENTS) / sizeof(EVENTS[0]) &&
+        EVENTS[entry.event].name != NULL) {
         char types[TYPES_MAX] = "";
         struct line line = {.count = 0};
         add_field(&line, log_text("cluster", cluster->name));

@@ -20,7 +20,10 @@ qvt_library(qvt_mirror
         homes/homes.c
         homes/refusals.c
         recovery/decisions.c
+        recovery/loss.c
         recovery/lost_store.c
+        recovery/rollouts.c
+        recovery/writes.c
         rollouts/claim.c
         rollouts/ended_pins.c
         rollouts/lineup.c

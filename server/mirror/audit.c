@@ -46,6 +46,7 @@ struct audit_view audit_view(const struct image *entry)
         .event = (uint32_t)fields[AUDIT_ENTRY_FIELD_EVENT].value,
         .kind = (uint32_t)fields[AUDIT_ENTRY_FIELD_KIND].value,
         .key = fields[AUDIT_ENTRY_FIELD_KEY].bytes,
+        .who = fields[AUDIT_ENTRY_FIELD_WHO].bytes,
         .why = fields[AUDIT_ENTRY_FIELD_WHY].bytes,
         .before = value_of(fields[AUDIT_ENTRY_FIELD_BEFORE].bytes),
         .after = value_of(fields[AUDIT_ENTRY_FIELD_AFTER].bytes),
@@ -105,7 +106,9 @@ struct audit_view audit_find_last(const struct mirror *mirror, uint32_t event, u
         const struct audit_view entry = audit_view(cursor.entry);
         /* An entry about other fields of a silo must not hide the last decision about its scheduling. */
         const bool is_detail = kind == RECORD_KIND_SILO && field_of(entry.after, SILO_INFO_FIELD_SCHEDULING).value == 0;
-        if (entry.kind == kind && qvt_slice_equal(entry.key, key) && !is_detail) {
+        /* An entry that was put back is older than the entries before it. */
+        const bool is_outdated = entry.time_us < last.time_us && entry.time_us != image_origin(cursor.entry).time_us;
+        if (entry.kind == kind && qvt_slice_equal(entry.key, key) && !is_detail && !is_outdated) {
             last = entry;
         }
     }
@@ -138,10 +141,14 @@ static bool is_paused_or_frozen(uint64_t state)
     return state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN;
 }
 
+bool audit_is_about_skip(const struct audit_view *entry)
+{
+    return entry->event == CHANGE_EVENT_SKIP_ORDERED || entry->event == CHANGE_EVENT_SKIP_WITHDRAWN;
+}
+
 bool audit_is_about_waiting(const struct audit_view *entry)
 {
-    return entry->event == CHANGE_EVENT_ROLLOUT_APPROVED || entry->event == CHANGE_EVENT_SKIP_ORDERED ||
-           entry->event == CHANGE_EVENT_SKIP_WITHDRAWN;
+    return entry->event == CHANGE_EVENT_ROLLOUT_APPROVED || audit_is_about_skip(entry);
 }
 
 enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)

@@ -14,6 +14,7 @@ struct audit_view {
     uint32_t event;
     uint32_t kind;
     qvt_slice key;
+    qvt_slice who;
     qvt_slice why;
     qvt_slice before; /* the encoded value of the record; empty: there was none */
     qvt_slice after;
@@ -42,7 +43,7 @@ struct audit_cursor {
 struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice key);
 void audit_cursor_advance(struct audit_cursor *cursor);
 
-/* Finds the last entry with this event about the record. If no entry matches, the result is all zero. */
+/* Finds the latest entry with this event about the record. If no entry matches, the result is all zero. */
 struct audit_view audit_find_last(const struct mirror *mirror, uint32_t event, uint32_t kind, qvt_slice key);
 
 /* Fills an empty table with the mirror's entries, which it borrows. Call table_deinit even after NO_MEMORY. */
@@ -85,6 +86,9 @@ struct audit_targets {
 /* Call audit_targets_next before each target, also before the first one. It returns false after the last one. */
 struct audit_targets audit_targets_of(qvt_slice rollout);
 bool audit_targets_next(struct audit_targets *targets);
+
+/* Whether the entry orders a skip, or withdraws one. */
+bool audit_is_about_skip(const struct audit_view *entry);
 
 /* Whether the entry only changes what a step waits for: an approval, a skip, or its withdrawal. */
 bool audit_is_about_waiting(const struct audit_view *entry);

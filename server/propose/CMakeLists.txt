@@ -19,8 +19,13 @@ qvt_library(qvt_propose
         homes/homes_move.c
         homes/homes_register.c
         homes/predecessors.c
+        recovery/confirm.c
         recovery/lost_store.c
         recovery/put_back.c
+        recovery/put_owners.c
+        recovery/put_policies.c
+        recovery/put_rollouts.c
+        recovery/put_silos.c
         rollouts/caller_check.c
         rollouts/lineup_edit.c
         rollouts/naming.c

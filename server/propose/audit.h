@@ -6,16 +6,18 @@
 #include "server/propose/draft.h"
 
 /* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old, too many
- * or too large. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum
- * proto_change_event. NO_MEMORY. */
+ * or too large. draft_commit calls it. event: enum proto_change_event. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 
 /* Puts an entry for a record that the tracker puts by itself, beside what the caller asked for. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after,
                                                const char *why);
 
-/* Puts an entry that is about no single record, if the store may have entries. NO_MEMORY. */
+/* Puts an entry that is about no single record. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put_about_store(struct draft *draft, uint32_t event, qvt_slice who, qvt_slice why);
+
+/* Puts an entry for a write that leaves the record as it is. The record need not exist. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_unchanged(struct draft *draft, uint32_t event, struct change_key name);
 
 /* Puts an entry that the store lost, under the next number. Call it after all other puts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct image *entry);

@@ -42,10 +42,11 @@ struct batch {
     bool sets_policy;
 
     /* The state of the store. */
-    bool is_recovering;     /* the store may have lost a decision */
-    bool awaits_silos;      /* the store has lost silos that may register again */
-    int64_t loaded_at_us;   /* wall clock: when this tracker first loaded the cluster */
-    int64_t began_empty_us; /* as for batch_set_began_empty */
+    bool is_recovering;       /* the store may have lost a decision */
+    bool awaits_silos;        /* the store has lost silos that may register again */
+    int64_t loaded_at_us;     /* wall clock: when this tracker first loaded the cluster */
+    int64_t began_empty_us;   /* as for batch_set_began_empty */
+    int64_t may_have_lost_us; /* as for batch_set_may_have_lost */
 
     /* From batch_set_unheard_check. */
     batch_is_unheard is_unheard; /* NULL: every silo was heard */

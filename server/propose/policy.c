@@ -18,6 +18,7 @@
 #include "rules/rollouts/rollout_settings.h"
 #include "server/propose/audit.h"
 #include "server/propose/command_functions.h"
+#include "server/propose/recovery/confirm.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 
@@ -310,8 +311,7 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
 
     QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
     if (image != NULL && draft_is_unchanged(draft, image)) {
-        draft_answer_unchanged(draft, image, out);
-        return QVT_OK;
+        return confirm_record(draft, CHANGE_EVENT_POLICY_SET, (struct change_key){RECORD_KIND_POLICY, key}, out);
     }
 
     draft->audit = AUDIT_FIRST;
@@ -334,7 +334,7 @@ qvt_status propose_delete_policy(struct draft *draft, const struct command *comm
 
     struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     if (image == NULL) {
-        return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);
+        return confirm_record(draft, CHANGE_EVENT_POLICY_DELETED, (struct change_key){RECORD_KIND_POLICY, key}, out);
     }
     QVT_TRY(draft_check_etag(draft, policy_view(image).etag));
     QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));

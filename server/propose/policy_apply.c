@@ -12,6 +12,7 @@
 #include "server/propose/audit.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/policy.h"
+#include "server/propose/recovery/confirm.h"
 
 #define DEFAULT_KEY qvt_slice_make(NULL, 0)
 
@@ -76,10 +77,9 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     QVT_TRY(policy_check_asked(draft, policy, key, "policy.actor_type"));
 
     QVT_TRY(policy_put(draft, policy, policy_name(policy)));
-    size_t last = draft->change.put_count - 1;
-    struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key), *after = draft->change.puts[last];
-    if (before != NULL && draft_is_unchanged(draft, before)) {
-        draft_remove_put(draft, last);
+    struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key);
+    struct image *after = draft->change.puts[draft->change.put_count - 1];
+    if (draft_drop_if_unchanged(draft, before)) {
         QVT_TRY(images_put(&apply->listed, before));
         return report_policy(apply, key, APPLY_OUTCOME_UNCHANGED, NULL, NULL);
     }
@@ -159,6 +159,11 @@ static qvt_status propose_policies(struct apply *apply, struct proposal *out)
 
     QVT_TRY(check_size(apply));
     QVT_TRY(check_ranges(apply));
+    if (request->prune) {
+        QVT_TRY(confirm_policy_list(draft));
+    } else {
+        QVT_TRY(confirm_policies(draft, CHANGE_EVENT_POLICIES_APPLIED, &apply->listed));
+    }
     return draft_commit_with_report(draft, CHANGE_EVENT_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report),
                                     out);
 }

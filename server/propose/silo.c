@@ -21,6 +21,7 @@
 #include "server/propose/draft.h"
 #include "server/propose/drains/drains.h"
 #include "server/propose/homes/homes.h"
+#include "server/propose/recovery/confirm.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 
@@ -341,6 +342,9 @@ static qvt_status commit_patch(struct draft *draft, const struct mirror_silo *si
         QVT_TRY(drains_take_from_release(draft, silo));
     }
     if (is_same && draft->change.put_count == 1) {
+        if (draft->audit == AUDIT_FIRST && event == CHANGE_EVENT_SILO_UPDATED) {
+            return confirm_record(draft, event, (struct change_key){RECORD_KIND_SILO, silo->id}, out);
+        }
         draft_answer_unchanged(draft, silo->image, out);
         return QVT_OK;
     }

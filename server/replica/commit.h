@@ -34,6 +34,9 @@ bool replica_apply_change(struct replica *replica, struct change *change);
 void replica_refuse_all(struct replica *replica, const qvt_error *error);
 void replica_refuse_closing(struct replica *replica);
 
+/* Refuses the commands that wait for a load, if the store has stopped answering since they came. */
+void replica_end_waiting(struct replica *replica);
+
 /* Counts the nodes of the list, and stops at `most`. */
 size_t list_count(const struct list *list, size_t most);
 

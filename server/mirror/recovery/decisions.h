@@ -1,52 +1,22 @@
-/* Decisions that a store has lost and that a tracker still knows: what became of rollouts, the schedulings CORDONED
- * and STAGED, and drains. If the store was emptied, they include policies and settings. decisions_compare finds
- * them, and propose/recovery/put_back.c puts them back.
+/* Decisions that a store has lost and that a tracker still knows. decisions_compare finds them, and
+ * propose/recovery/put_back.c puts them back. writes.h has the kinds of write, and the rule.
  *
- * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The entries say
- * which decision is the later one, so the result is the same whichever tracker comes first. What trackers write by
- * themselves overrules no decision.
+ * The tracker keeps the records as it last saw them, and the audit entries that the store lacks. The steps that trackers
+ * take by themselves overrule no decision.
  *
- * A resume, an uncordon or a cancel comes back only if the store also lost the decision that it ended. */
+ * Some records have no audit entry, because a tracker made them, or because the entry was deleted. These come back only
+ * into an emptied store. */
 #ifndef QVT_SERVER_MIRROR_RECOVERY_DECISIONS_H
 #define QVT_SERVER_MIRROR_RECOVERY_DECISIONS_H
 
-#include "server/mirror/mirror.h"
-#include "server/record/images.h"
-
-/* What the tracker's audit log says about one rollout, scheduling or drain. */
-struct decision_trail {
-    int64_t last_us;   /* the time of the last entry; 0: there is none */
-    bool lacks_entry;  /* the store lacks one of the entries */
-    bool lacks_origin; /* the store had lost the last start, pause, freeze, rollback, cordon, stage or drain */
-};
-
-struct lost_rollout {
-    struct image *image;
-    uint64_t identity;    /* as audit_rollout_identity */
-    struct images states; /* the records of the service or the actor types whose last rollout it was */
-    /* The records of the owners that reject its target, unless an operator has tried it again since. */
-    struct images rejections;
-    struct decision_trail trail;
-    bool is_followed; /* the store has a later rollout for its service or one of its types */
-    bool keeps_floor; /* an operator has set a state floor since then */
-};
-
-struct lost_silo {
-    struct image *silo;  /* NULL: only its drain is known */
-    struct image *drain; /* NULL: none */
-    struct decision_trail scheduling_trail;
-    struct decision_trail drain_trail;
-    bool has_scheduling; /* what operators set is to be put back from `silo` */
-    bool has_drain;      /* the drain is to be put back from `drain` */
-    bool has_ready;      /* the silo has registered again, and was ready before */
-};
+#include "server/mirror/recovery/rollouts.h"
+#include "server/mirror/recovery/writes.h"
 
 /* Start from {0}. It holds a reference to each image. */
 struct decisions {
-    struct images records; /* policies, settings, and the states of services and actor types that have no rollout */
-    struct lost_rollout *rollouts; /* oldest first */
-    size_t rollout_count;
-    struct table silos;     /* struct lost_silo by silo id */
+    struct writes writes;
+    struct lost_rollouts rollouts;
+    struct images records;  /* other policies, settings, and the states of services and types that have no rollout */
     struct image **entries; /* entries of the audit log, oldest first */
     size_t entry_count;
     struct images awaited; /* the silos that were ready, until they register again */
@@ -56,6 +26,9 @@ void decisions_deinit(struct decisions *decisions);
 
 /* Whether there is something to put back now. */
 bool decisions_are_waiting(const struct decisions *decisions);
+
+/* Whether the store's record, or its absence, is about to be replaced by what the tracker knew. */
+bool decisions_replace_record(const struct decisions *decisions, uint32_t kind, qvt_slice key);
 
 /* Call it after the decisions were put back. Keeps only those that wait for a registration. */
 void decisions_keep_awaited(struct decisions *decisions);

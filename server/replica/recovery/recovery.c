@@ -282,6 +282,17 @@ int64_t replica_began_empty_us(const struct replica *replica)
     return replica->beginning.wall_us;
 }
 
+/* A restart or a fail-over of the store ends every connection. A flush does not, but each replica notices it. */
+int64_t replica_may_have_lost_us(const struct replica *replica)
+{
+    if (!store_is_shared(replica->store)) {
+        return 0;
+    }
+
+    const int64_t since_us = later_of(store_connected_us(replica->log), replica->put_back.lost_us);
+    return store_wall_us(replica->store) - (replica_now_us(replica) - since_us);
+}
+
 void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
 {
     const char *held = request->held == NULL ? "" : request->held->store_id;

@@ -45,6 +45,9 @@ uint64_t replica_keep_from(const struct replica *replica);
 void replica_put_back(struct replica *replica);
 int64_t replica_next_put_back_us(const struct replica *replica);
 
+/* As for batch_set_may_have_lost. */
+int64_t replica_may_have_lost_us(const struct replica *replica);
+
 /* When the history began in an empty store, by the wall clock. Returns 0 if a replica remembers what the store had before,
  * if an operator has emptied it, or if a silo has shown the loss already. */
 int64_t replica_began_empty_us(const struct replica *replica);

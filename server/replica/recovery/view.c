@@ -113,21 +113,27 @@ static struct image *next_record(const struct mirror *mirror, const struct image
     return mirror_record_after(mirror, image_kind(last), image_key(last));
 }
 
-/* A policy that still waits to be put back stays in the view. */
+/* The view keeps what still waits to be put back, such as a policy or its deletion. */
+static bool is_awaited(const struct replica *replica, const struct image *image)
+{
+    return decisions_replace_record(&replica->put_back.decisions, image_kind(image), image_key(image));
+}
+
 static qvt_status copy_mirror(struct replica *replica)
 {
-    const struct images *lost = &replica->put_back.decisions.records;
     struct image *next = NULL;
     for (struct image *image = next_record(replica->view, NULL); image != NULL; image = next) {
         next = next_record(replica->view, image);
-        if (is_copied_kind(image_kind(image)) && images_find(lost, image_kind(image), image_key(image)) == NULL) {
+        if (is_copied_kind(image_kind(image)) && !is_awaited(replica, image)) {
             mirror_drop_record(replica->view, image_kind(image), image_key(image));
         }
     }
 
     const struct mirror *mirror = replica->mirror;
     for (struct image *image = next_record(mirror, NULL); image != NULL; image = next_record(mirror, image)) {
-        QVT_TRY(copy_record(replica, image));
+        if (!is_awaited(replica, image)) {
+            QVT_TRY(copy_record(replica, image));
+        }
     }
     mirror_index_rollouts(replica->view);
     return QVT_OK;

@@ -125,6 +125,33 @@ class TestOneTracker(DecisionCase):
         self.server = self.replica(self.redis.url)
         self.set_up_cluster(self.server)
 
+    def test_a_restored_snapshot_comes_back(self):
+        types = {"Pay": {"version": "1.0.0"}}
+        silo = {"siloId": "pay", "address": "pay", "port": 1, "service": "pay", "buildId": "one", "actorTypeVersions": types}
+        other = self.serve()
+        self.ask(other, "POST", "/v1/silos", {"silo": silo})
+        for words in (("policy", "set", "Pay", "--mode", "strict"), ("floor", "set", "Stock", "3"),
+                      ("snapshot", "save", f"{self.folder}/other.json")):
+            harness.qvtctl(*words, server=other, check=True)
+
+        self.redis.cli("SAVE")
+        self.ctl("snapshot", "restore", f"{self.folder}/other.json", "--force", "--yes")
+        self.redis.restart()
+        until(lambda: "decisions put back" in self.server.log(), what="the restore")
+
+        self.server = self.replica(self.redis.url)
+        self.assertIn("STRICT", self.ctl("policy", "get", "Pay", "-o", "json"))
+        self.assertIn('"stateFloor": 3', json.dumps(json.loads(self.ctl("floor", "get", "Stock", "-o", "json"))))
+        self.assertIn("one", self.ctl("services", "pay"))
+
+    def test_a_repeated_write_gets_one_entry_and_is_still_unchanged(self):
+        self.ctl("policy", "set", "Pay", "--mode", "strict")
+        self.server = self.replica(self.redis.url)
+        answers = {self.ctl("policy", "set", "Pay", "--mode", "strict") for _ in range(3)}
+        self.assertEqual(1, len(answers), answers)
+        self.assertEqual(2, self.audit(self.server).count("POLICY_SET"))
+        self.assertNotIn("policy set", self.server.log())
+
     def test_decisions_outlast_two_restarts_from_an_older_dump(self):
         self.redis.cli("SAVE")
         self.decide(self.server)

@@ -58,7 +58,7 @@ static void begin(void)
 /* The tracker puts the decisions that it knows back into the store. */
 static void put_back_after(struct store_loss loss)
 {
-    struct decisions decisions = {.rollout_count = 0};
+    struct decisions decisions = {.entry_count = 0};
     bool is_whole = false;
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {&decisions, &is_whole}};
     EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, loss), QVT_OK);

@@ -28,6 +28,7 @@ qvt_status scene_run(struct scene *scene, const struct command *command)
     proposal_deinit(&scene->last);
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene->mirror), QVT_OK);
     batch_set_began_empty(batch, scene->began_empty_us);
+    batch_set_may_have_lost(batch, scene->may_have_lost_us);
     if (scene->is_recovering) {
         batch_set_recovering(batch);
     }

@@ -14,9 +14,10 @@ struct scene {
     struct entropy entropy;
     struct proposal last; /* what the last command came to; references are the scene's */
     qvt_error error;
-    bool is_recovering;     /* commands run as after batch_set_recovering */
-    int64_t began_empty_us; /* as for batch_set_began_empty */
-    char found[512];        /* scene_find's text */
+    bool is_recovering;       /* commands run as after batch_set_recovering */
+    int64_t began_empty_us;   /* as for batch_set_began_empty */
+    int64_t may_have_lost_us; /* as for batch_set_may_have_lost */
+    char found[512];          /* scene_find's text */
 };
 
 /* At 2026-01-30 00:00:00. */

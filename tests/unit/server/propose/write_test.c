@@ -174,7 +174,7 @@ static void a_request_id_of_another_record_is_refused(void)
 }
 
 /* Every kind of write on silo "a" and the policy of "Order", all with one request id. */
-struct writes {
+struct scene_writes {
     Quark__Version__V1__UnregisterSiloRequest leave;
     Quark__Version__V1__RegisterSiloVersionsRequest versions;
     Quark__Version__V1__SetPolicyRequest set;
@@ -187,7 +187,7 @@ struct writes {
     struct command commands[7];
 };
 
-static void given_writes(struct writes *writes, char *request_id)
+static void given_writes(struct scene_writes *writes, char *request_id)
 {
     given_silo(&writes->silo, "a");
     given_update(&writes->cordon, "a", "scheduling");
@@ -216,7 +216,7 @@ static void given_writes(struct writes *writes, char *request_id)
 
 static void a_request_id_of_another_write_on_the_same_record_is_refused(void)
 {
-    static struct writes first, again;
+    static struct scene_writes first, again;
     static const char *const ids[] = {"r-0", "r-1", "r-2", "r-3", "r-4", "r-5", "r-6"};
     struct scene scene;
     scene_init(&scene);

@@ -1,4 +1,4 @@
-/* Which lost decisions come back. One scene is the store, and the others are the mirrors of trackers. */
+/* Which lost rollouts, cordons and drains come back. */
 #include <stdio.h>
 
 #include <CUnit/CUnit.h>
@@ -9,173 +9,7 @@
 #include "server/mirror/rollouts/service.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/rollouts/rollout_scene.h"
-
-#define SECOND_US INT64_C(1000000)
-#define TYPES "Order=1.0.0 Cart=1.0.0"
-
-/* ---- one clock for all scenes ---- */
-
-static int64_t clock_us;
-
-static struct scene *later(struct scene *scene)
-{
-    clock_us = (clock_us > scene->now_us ? clock_us : scene->now_us) + SECOND_US;
-    scene->now_us = clock_us;
-    return scene;
-}
-
-/* ---- operators ---- */
-
-static void start(struct scene *scene, const char *actor_type, const char *other_type, const char *target)
-{
-    struct start request;
-    given_start(&request, target, actor_type);
-    given_step(&request, 1000, 60);
-    given_step(&request, 10000, 60);
-    if (other_type != NULL) {
-        request.type[request.rollout.n_actor_types++].actor_type = text(other_type);
-    }
-    EXPECT_EQUAL(scene_start(later(scene), &request), QVT_OK);
-}
-
-static void control(struct scene *scene, int action)
-{
-    EXPECT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
-}
-
-static void complete(struct scene *scene)
-{
-    control(scene, ACTION(ADVANCE));
-    control(scene, ACTION(ADVANCE));
-}
-
-static void schedule(struct scene *scene, enum proto_scheduling scheduling)
-{
-    EXPECT_EQUAL(scene_update(later(scene), "s", "scheduling", (int)scheduling), QVT_OK);
-}
-
-/* An outdated stop check sends a careful drain to the queue. */
-static void drain(struct scene *scene, bool is_queued)
-{
-    Quark__Version__V1__DrainSiloRequest request;
-    quark__version__v1__drain_silo_request__init(&request);
-    request.silo_id = text("s");
-    request.careful = is_queued;
-    const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
-    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
-}
-
-static void cancel(struct scene *scene)
-{
-    Quark__Version__V1__CancelDrainRequest request;
-    quark__version__v1__cancel_drain_request__init(&request);
-    request.silo_id = text("s");
-    const struct command command = {.kind = COMMAND_CANCEL_DRAIN, .cancel_drain = &request};
-    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
-}
-
-static void register_as(struct scene *scene, uint8_t instance)
-{
-    EXPECT_EQUAL(scene_register(later(scene), "s", instance, TYPES), QVT_OK);
-}
-
-/* ---- losses ---- */
-
-static const struct store_loss FAIL_OVER = {.was_emptied = false}, EMPTIED = {.was_emptied = true};
-
-static void begin(struct scene *scene)
-{
-    scene_init(scene);
-    register_as(scene, 1);
-}
-
-/* A store that was emptied, and that somebody else has begun anew. */
-static void begin_empty(struct scene *store)
-{
-    scene_init(store);
-    store->seed = (uint64_t)clock_us;
-    EXPECT_EQUAL(scene_register(later(store), "other", 2, TYPES), QVT_OK);
-}
-
-/* The records of the scene under another store id: a dump, or the mirror of a tracker that sees nothing more. */
-static void copy(struct scene *out, struct scene *scene)
-{
-    struct position head = *mirror_head(scene->mirror);
-    struct image *image = mirror_record_after(scene->mirror, 0, qvt_slice_make(NULL, 0));
-    scene_init(out);
-    for (; image != NULL; image = mirror_record_after(scene->mirror, image_kind(image), image_key(image))) {
-        struct image *own;
-        EXPECT_EQUAL_FATAL(image_new(&own, image_kind(image), image_field(image), image_key(image), image_value(image),
-                                     image_origin(image)),
-                           QVT_OK);
-        EXPECT_EQUAL_FATAL(mirror_load_record(out->mirror, own), QVT_OK);
-        image_unref(own);
-    }
-    position_make_store_id(head.store_id, &scene->entropy);
-    EXPECT_EQUAL_FATAL(mirror_load_end(out->mirror, &head), QVT_OK);
-}
-
-/* Returns how many commands it took. */
-static unsigned put_back(struct decisions *decisions, struct scene *store)
-{
-    unsigned count = 0;
-    bool is_whole = false;
-    const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {decisions, &is_whole}};
-    while (!is_whole) {
-        count++;
-        EXPECT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
-        if (store->last.change != NULL) {
-            decisions_on_change(decisions, store->last.change);
-        }
-    }
-    decisions_keep_awaited(decisions);
-    return count;
-}
-
-/* The tracker finds the store, puts back what it knows, and ends. */
-static void restore_decisions(struct scene *tracker, struct scene *store, bool was_emptied)
-{
-    struct decisions decisions = {.rollout_count = 0};
-    EXPECT_EQUAL(decisions_compare(&decisions, tracker->mirror, store->mirror, was_emptied ? EMPTIED : FAIL_OVER),
-                 QVT_OK);
-    scene_deinit(tracker);
-    (void)put_back(&decisions, store);
-    decisions_deinit(&decisions);
-}
-
-/* The two trackers find the store in this order, or the other way round. */
-static void meet_both(struct scene *one, struct scene *other, struct scene *store, bool is_reversed, bool was_emptied)
-{
-    restore_decisions(is_reversed ? other : one, store, was_emptied);
-    restore_decisions(is_reversed ? one : other, store, was_emptied);
-}
-
-/* ---- what the store has ---- */
-
-static unsigned count_entries(const struct scene *store, enum proto_change_event event)
-{
-    unsigned count = 0;
-    uint64_t number = 0;
-    struct image *entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
-    for (; entry != NULL; entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, image_key(entry))) {
-        EXPECT_EQUAL(audit_view(entry).number, ++number);
-        count += audit_view(entry).event == (uint32_t)event ? 1 : 0;
-    }
-    return count;
-}
-
-/* `scheduling phase` of the silo s; `-` for what it lacks. */
-static void expect_silo(const struct scene *store, const char *expected)
-{
-    static const char *const NAMES[] = {"-", "SCHEDULABLE", "STAGED", "CORDONED", "DRAINING"};
-    char found[64];
-    const struct mirror_silo *silo = scene_silo(store, "s");
-    const struct mirror_drain last = mirror_drain(store->mirror, qvt_slice_text("s"));
-    (void)snprintf(found, sizeof found, "%s %s", NAMES[silo == NULL ? 0 : silo->scheduling],
-                   last.image == NULL ? "-" : drain_phase_name(last.phase));
-    EXPECT_TEXT(found, expected);
-}
+#include "tests/unit/server/mirror/recovery/loss_scene.h"
 
 /* ---- rollouts ---- */
 
@@ -315,7 +149,7 @@ static void a_new_start_wins_whichever_tracker_comes_first(void)
     }
 }
 
-static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
+static void a_lost_resume_ends_a_pause_that_the_store_kept(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -324,8 +158,8 @@ static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(RESUME));
     restore_decisions(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
-    EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
+    scene_expect_rollout(&store, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
+    EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
     scene_deinit(&store);
 }
 
@@ -384,17 +218,6 @@ static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
             ->short_version,
         "");
     scene_deinit(&store);
-}
-
-static void deploy(struct scene *scene, const char *build)
-{
-    struct given_silo given;
-    given_silo(&given, build);
-    given_types(&given, "Order=1.0.0");
-    given.silo.service = text("orders");
-    given.silo.build_id = text(build);
-    const struct command command = command_register(&given);
-    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
 }
 
 static const service_message *orders_in(const struct scene *scene)
@@ -555,7 +378,7 @@ static void a_crash_counts_once_if_it_is_restored_with_its_rollout(void)
 static void decisions_survive_a_second_loss_before_they_are_restored(void)
 {
     struct scene tracker, first, second;
-    struct decisions decisions = {.rollout_count = 0};
+    struct decisions decisions = {.entry_count = 0};
     begin(&tracker);
     start(&tracker, "Order", NULL, "2.0.0");
     copy(&first, &tracker);
@@ -753,7 +576,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
 {
     for (int is_same = 0; is_same < 2; is_same++) {
         struct scene tracker, store;
-        struct decisions decisions = {.rollout_count = 0};
+        struct decisions decisions = {.entry_count = 0};
         Quark__Version__V1__CheckSiloReadyRequest request;
         quark__version__v1__check_silo_ready_request__init(&request);
         request.silo_id = text("s");
@@ -782,7 +605,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
 static void many_lost_cordons_are_restored_in_several_changes(void)
 {
     struct scene tracker, store;
-    struct decisions decisions = {.rollout_count = 0};
+    struct decisions decisions = {.entry_count = 0};
     begin(&tracker);
     scene_register_many(&tracker, "silo", 3, TYPES);
     for (char silo_id[] = "silo1"; silo_id[4] <= '3'; silo_id[4]++) {
@@ -798,7 +621,8 @@ static void many_lost_cordons_are_restored_in_several_changes(void)
     register_as(&store, 1);
 
     EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
-    EXPECT_EQUAL(put_back(&decisions, &store), 3);
+    /* Each cordon fills a change, and the last change has the audit entries. */
+    EXPECT_EQUAL(put_back(&decisions, &store), 4);
     EXPECT_EQUAL(mirror_counts(store.mirror)->dead_cordoned, 3);
     EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
 
@@ -812,7 +636,7 @@ static void a_comparison_that_runs_out_of_memory_can_be_repeated(void)
     bool failed = true;
     for (unsigned long nth = 1; failed; nth++) {
         struct scene tracker, store;
-        struct decisions decisions = {.rollout_count = 0};
+        struct decisions decisions = {.entry_count = 0};
         begin(&tracker);
         start(&tracker, "Order", NULL, "2.0.0");
         copy(&store, &tracker);
@@ -843,7 +667,7 @@ SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_lost_stop_is_restored_althoug
            SUITE_CASE(the_lost_rollback_of_a_completed_rollout_is_restored),
            SUITE_CASE(a_resume_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_new_start_wins_whichever_tracker_comes_first),
-           SUITE_CASE(a_lost_resume_does_not_end_a_pause_that_the_store_kept),
+           SUITE_CASE(a_lost_resume_ends_a_pause_that_the_store_kept),
            SUITE_CASE(a_later_pause_does_not_undo_a_rollback),
            SUITE_CASE(a_rollout_whose_number_was_reused_gets_the_next_number),
            SUITE_CASE(a_later_start_goes_on_from_the_version_before_a_lost_rollback),
