@@ -23,7 +23,7 @@ spec:
               min-replicas-to-write 0
               user default off ~* &* +@all
               user qvt on >$(cat /etc/secret/password) ~{qvt:*}:* ~qvt:clusters &{qvt:*}:events \
-                +@read +@write +@connection +@scripting -@dangerous -function -scan -randomkey -script +script|load +publish +time +role +wait +config|get
+                +@read +@write +@connection +@scripting -@dangerous -function -scan -randomkey -script +script|load +publish +time +role +wait +info +config|get
               SETTINGS
           ports: [{name: redis, containerPort: 6379}]
           readinessProbe: {exec: {command: [sh, -c, 'redis-cli ping | grep -q NOAUTH']}, periodSeconds: 2, timeoutSeconds: 2}

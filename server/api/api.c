@@ -243,7 +243,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
         apply_cluster_list(api, names, count, now_us);
     } else if (!shared) {
         (void)qvt_error_set(&api->fault, status, NULL, "the store's clusters cannot be listed: %s", why);
-    } else if (status == QVT_FAILED_PRECONDITION) {
+    } else if (status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT) {
         (void)qvt_error_set(&api->fault, status, NULL, "%s", why);
     }
 

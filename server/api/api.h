@@ -120,6 +120,7 @@ struct api_metrics {
 
 /* Borrowed, valid as long as the API. */
 const struct api_metrics *api_metrics(const struct api *api);
+const char *api_append_refusal(const struct api *api); /* as store_append_refusal */
 const struct store_metrics *api_store_metrics(const struct api *api);
 const struct store_disk *api_store_disk(const struct api *api);
 

@@ -113,6 +113,12 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
     } else if (api_store_disk(api)->hung_s > 0) {
         readiness.status = "degraded";
         readiness.message = "the disk of the database hangs; finds go on, but nothing can be changed";
+    } else if (!api_is_writable(api)) {
+        const char *refusal = api_append_refusal(api);
+        (void)qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the store takes no writes. %s",
+                            refusal[0] != '\0' ? refusal : "The log of qvtd says why");
+        readiness.status = "degraded";
+        readiness.message = error->message;
     }
     return readiness;
 }

@@ -24,12 +24,14 @@ qvt_library(qvt_store
         redis/command.c
         redis/conn.c
         redis/credentials.c
+        redis/durability.c
         redis/encoding.c
         redis/errors.c
         redis/follow.c
         redis/greeting.c
         redis/lease_views.c
         redis/leases.c
+        redis/list.c
         redis/load.c
         redis/membership.c
         redis/nodes.c

@@ -35,7 +35,7 @@ class Scene:
         work = bench.folder("saving") / re.sub(r"\W+", "-", name)
         self.redis, store = None, None
         if on_redis:
-            self.redis = redis.Redis(work)
+            self.redis = redis.Redis(work, ("--appendonly", "yes"))
             stack.callback(self.redis.stop)
             store = f"redis://127.0.0.1:{self.redis.port}"
 

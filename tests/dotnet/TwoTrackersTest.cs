@@ -25,6 +25,8 @@ public abstract class TwoTrackersTest : TrackerTest
             "127.0.0.1",
             "--port",
             $"{redisPort}",
+            "--appendonly",
+            "yes",
             "--save",
             "",
             "--dir",

@@ -96,6 +96,9 @@ class Server:
         self.args = list(args)
         # qvtd warns of QVT_ variables that it does not know, such as those of the tests.
         ours = {name: value for name, value in os.environ.items() if not name.startswith("QVT_")}
+        # Most tests start a Redis that saves nothing.
+        if store and store.startswith(("redis", "valkey")):
+            ours["QVT_REDIS_VOLATILE"] = "true"
         self.environment = {**ours, **(environment or {})}
         self.process = None
         self.grpc = None

@@ -338,7 +338,8 @@ class TestCase(harness.TestCase):
     def expect_in_log(url, pattern, *args, times=1):
         """Of a qvtd that does not get so far as to serve."""
         command = [str(harness.BIN_DIR / "qvtd"), "--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
-        process = subprocess.Popen(command + ["--store", url, *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        command += ["--redis-volatile", "--store", url, *args]
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         with harness.LineStream(process) as lines:
             for _ in range(times):
                 while not re.search(pattern, lines.read_line()):

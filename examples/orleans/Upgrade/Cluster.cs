@@ -46,6 +46,8 @@ public sealed class Cluster(string title, Action<string> print, GrainDirectory d
             "127.0.0.1",
             "--port",
             $"{redisPort}",
+            "--appendonly",
+            "yes",
             "--save",
             "",
             "--dir",

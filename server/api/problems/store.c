@@ -69,6 +69,22 @@ static void find_refused_writes(struct problems *problems)
     }
 }
 
+static void find_volatile_store(struct problems *problems)
+{
+    const char *volatility = store_volatility(problems->cluster->api->options.store);
+    if (volatility == NULL) {
+        return;
+    }
+
+    const struct problem problem = {.kind = PROBLEM_KIND_STORE_VOLATILE,
+                                    .severity = SEVERITY_WARNING,
+                                    .subject = qvt_slice_text(problems->cluster->name)};
+    problems_add(problems, &problem,
+                 "%s, or give qvtd --redis-volatile if the data may be lost. Until then, trackers refuse to start if "
+                 "this Redis is empty",
+                 volatility);
+}
+
 static void find_hung_disk(struct problems *problems, const struct store_disk *disk)
 {
     if (disk->hung_s == 0) {
@@ -113,6 +129,7 @@ void problems_of_store(struct problems *problems)
     find_refused_writes(problems);
     find_hung_disk(problems, disk);
     find_deleted_file(problems, disk);
+    find_volatile_store(problems);
 }
 
 /* Only the operator knows the file, so nobody can paste the command. That is why it is part of the text. */

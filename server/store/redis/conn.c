@@ -262,6 +262,7 @@ static void time_oldest_request(struct redis_conn *conn)
     }
 
     uint64_t due_ms = LIST_ENTRY(conn->requests.next, struct redis_request, link)->due_ms;
+    due_ms = max_u64(due_ms, conn->patient_until_ms);
     uint64_t now_ms = uv_now(conn->options.loop);
     if (due_ms <= now_ms) {
         conn_fail(conn, "an answer takes too long");
@@ -362,12 +363,25 @@ static void conn_receive_reply(struct redis_conn *conn, redisReply *reply)
     conn->is_error_repeated = false;
 }
 
+/* So many bytes of one reply restart the timeout. A reply that only trickles must not hold the connection for ever. */
+enum { PROGRESS_BYTES = 16 << 10 };
+
+static void note_progress(struct redis_conn *conn, size_t bytes)
+{
+    conn->arrived += bytes;
+    if (conn->arrived >= PROGRESS_BYTES) {
+        conn->arrived = 0;
+        conn->patient_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
+    }
+}
+
 /* The stream brought these bytes. */
 static void conn_on_bytes(void *data, qvt_slice bytes)
 {
     struct redis_conn *conn = data;
     void *reply = NULL;
     conn->reading = true;
+    note_progress(conn, bytes.len);
 
     int result = redisReaderFeed(conn->reader, (const char *)bytes.data, bytes.len);
     while (result == REDIS_OK && conn->stream != NULL) {
@@ -375,6 +389,7 @@ static void conn_on_bytes(void *data, qvt_slice bytes)
         if (result != REDIS_OK || reply == NULL) {
             break;
         }
+        conn->arrived = 0;
         conn_receive_reply(conn, reply);
         freeReplyObject(reply);
     }
@@ -670,6 +685,23 @@ void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, 
     conn->awaits_until_ms = conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     conn->pause_ms = 0;
     conn_go_down(conn, "another Redis becomes the master");
+}
+
+void redis_conn_join(struct redis_conn *conn, const struct redis_conn *leader)
+{
+    if (conn->closing) {
+        return;
+    }
+
+    conn->redirect = leader->redirect;
+    conn->source = leader->source;
+    conn->next = leader->next;
+    conn->next_learned = leader->next_learned;
+    conn->tries_learned = leader->tries_learned;
+    conn->address = leader->address;
+    conn->asking_until_ms = leader->asking_until_ms;
+    conn->skips_pause = true;
+    conn_reconnect(conn);
 }
 
 qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_options *options)

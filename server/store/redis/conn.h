@@ -67,6 +67,9 @@ void redis_conn_wait(struct redis_conn *conn, struct redis_waiter *waiter);
  * Sentinels again. */
 void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to);
 
+/* Connects again, to the address at which `leader` has just come up. */
+void redis_conn_join(struct redis_conn *conn, const struct redis_conn *leader);
+
 /* Whether the connection is down because it moves to another Redis. Commands should then wait for it. */
 bool redis_conn_is_moving(const struct redis_conn *conn);
 

@@ -27,6 +27,8 @@ struct redis_conn {
     struct net_lookup *lookup;    /* resolves the target; NULL: no look-up is under way */
     struct sockaddr_storage peer; /* the address of the stream */
     uint64_t opened_ms;           /* when the stream was opened */
+    size_t arrived;               /* the bytes of an incomplete reply that have not restarted the timeout yet */
+    uint64_t patient_until_ms;    /* no request times out before then, because a large reply is arriving */
     uint32_t pause_ms;
     uint32_t next;                 /* which of the URL's addresses to try */
     uint32_t url_tries;            /* how many of them it has tried since one was admitted, with this attempt */

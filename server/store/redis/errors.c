@@ -29,6 +29,12 @@ bool redis_error_is(const char *error, const char *const *words)
     return false;
 }
 
+bool redis_is_forbidden(const redisReply *reply)
+{
+    static const char *const words[] = {"ERR", "NOPERM", NULL};
+    return reply != NULL && reply->type == REDIS_REPLY_ERROR && redis_error_is(reply->str, words);
+}
+
 /* ---- reading an error ---- */
 
 /* In the error of a script, the number of a line follows these words. */

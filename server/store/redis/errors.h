@@ -13,6 +13,9 @@
 /* Whether the error begins with one of these words, the last of which is NULL. */
 bool redis_error_is(const char *error, const char *const *words);
 
+/* Whether the reply, which may be NULL, says that Redis does not know the command or does not allow it. */
+bool redis_is_forbidden(const redisReply *reply);
+
 /* ---- reading an error ---- */
 
 /* The request that an error answers. Everything is borrowed. */

@@ -67,11 +67,19 @@ static void on_role(void *data, const redisReply *reply)
     }
 }
 
+/* After a failed save, Redis refuses PING, but still answers reads. */
+static bool has_failed_save(const struct redis_conn *conn, const redisReply *reply)
+{
+    static const char *const words[] = {"MISCONF", NULL};
+    return conn->state == CONN_GREETING && !conn->closing && reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+           redis_error_is(reply->str, words);
+}
+
 /* The answer to SCRIPT LOAD, or to PING. */
 static void on_last(void *data, const redisReply *reply)
 {
     struct redis_conn *conn = data;
-    if (!is_greeting(conn, reply)) {
+    if (!has_failed_save(conn, reply) && !is_greeting(conn, reply)) {
         return;
     }
 

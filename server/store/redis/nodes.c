@@ -156,19 +156,18 @@ void redis_nodes_replace(struct redis_nodes *nodes, const redisReply *slots, con
     redis_nodes_add_slots(nodes, slots, asked);
 }
 
-static enum redis_membership membership_of_error(const char *error)
+static enum redis_membership membership_of_error(const redisReply *error)
 {
-    static const char *const refusals[] = {"ERR", "NOPERM", NULL};
-    if (strstr(error, "cluster support disabled") != NULL) {
+    if (strstr(error->str, "cluster support disabled") != NULL) {
         return REDIS_NO_CLUSTER;
     }
-    return redis_error_is(error, refusals) ? REDIS_IDS_HIDDEN : REDIS_NOT_READY;
+    return redis_is_forbidden(error) ? REDIS_IDS_HIDDEN : REDIS_NOT_READY;
 }
 
 enum redis_membership redis_nodes_compare(const struct redis_nodes *nodes, const redisReply *slots)
 {
     if (slots->type == REDIS_REPLY_ERROR) {
-        return membership_of_error(slots->str);
+        return membership_of_error(slots);
     }
     if (slots->elements == 0) {
         return REDIS_NOT_READY;

@@ -68,10 +68,9 @@ static uint32_t count_wanted_replicas(const struct redis_log *log)
 
 static void record_role(struct redis_log *log, const redisReply *role)
 {
-    static const char *const refusals[] = {"ERR", "NOPERM", NULL};
     if (is_master(role) && role->element[ROLE_REPLICAS]->elements > 0) {
         log->replication.expected_until_us = store_monotonic_us(log->base.store) + EXPECTED_FOR_US;
-    } else if (role != NULL && role->type == REDIS_REPLY_ERROR && redis_error_is(role->str, refusals)) {
+    } else if (redis_is_forbidden(role)) {
         log->replication.is_refused = true;
         if (!log->store->warned_role) {
             log->store->warned_role = true;

@@ -1,5 +1,5 @@
-/* Asks Redis every few seconds whether it would take an append, and which nodes its cluster has. So a tracker knows both
- * before a write or a node fails. If a question gets no answer, the next survey asks it again. */
+/* Asks Redis every few seconds whether it would take an append, whether it is durable, and which nodes its cluster has.
+ * So a tracker knows that before a write or a node fails. If a question gets no answer, the next survey asks it again. */
 #include <stdio.h>
 #include <string.h>
 
@@ -56,6 +56,9 @@ void redis_survey(struct redis_store *store)
 
     if (store->options.url.kind == REDIS_CLUSTER) {
         (void)!redis_conn_try(store->conn, 0, on_slots, store, "CLUSTER SLOTS");
+    }
+    if (redis_checks_durability(store)) {
+        (void)!redis_conn_try(store->conn, 0, redis_update_volatility, store, "INFO");
     }
     try_append(store);
 }

@@ -153,7 +153,7 @@ class TestRenewals(redis_harness.TestCase):
 
     def assert_told(self, cause, words):
         """No heartbeat is needed to find the fault."""
-        until(lambda: self.server.curl("GET", "/readyz").json["status"] != "ready", what="the failed renewal")
+        until(lambda: "renew" in self.server.curl("GET", "/readyz").json.get("message", ""), what="the failed renewal")
         self.await_writes(503)
         ready = self.server.curl("GET", "/readyz")
         self.assertEqual((ready.status, ready.json["status"]), (200, "degraded"))

@@ -31,6 +31,7 @@ static qvt_status start_redis(struct scene *scene)
         .clock = &scene->clock.clock,
         .entropy = entropy_system(),
         .timeout_ms = 20000,
+        .accepts_volatility = true,
         .test_time = true,
     };
     options.url.kind = REDIS_SINGLE;

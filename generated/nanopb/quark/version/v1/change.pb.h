@@ -34,6 +34,7 @@ typedef enum _quark_version_v1_RecordKind {
 
 /* What happened. */
 typedef enum _quark_version_v1_ChangeEvent {
+    /* In a change: a write has found its value in place, so the change has only its audit entry. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED = 0,
     quark_version_v1_ChangeEvent_CHANGE_EVENT_CLUSTER_CREATED = 1,
     quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_REGISTERED = 2,

@@ -54,6 +54,9 @@ typedef enum _Quark__Version__V1__RecordKind {
  * What happened.
  */
 typedef enum _Quark__Version__V1__ChangeEvent {
+  /*
+   * In a change: a write has found its value in place, so the change has only its audit entry.
+   */
   QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED = 0,
   QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED = 1,
   QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_REGISTERED = 2,
