@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "server/mirror/drains/drain.h"
 #include "server/record/silo_view.h"
+#include "tests/simulation/operator_writes.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_report_broken_rule((judge)->world, __VA_ARGS__)
@@ -23,7 +24,8 @@
 #define FOLLOW_US INT64_C(5000000)
 #define HELD_US INT64_C(3500000)
 
-static const char *const NAMES[] = {"start", "pause or freeze", "rollback", "cordon", "drain", "rejection"};
+static const char *const NAMES[] = {"start",  "pause or freeze", "rollback", "cordon",   "drain",  "rejection",
+                                    "policy", "resume",          "advance",  "uncordon", "cancel", "skip"};
 
 static int64_t now(const struct decision_judge *judge)
 {
@@ -32,7 +34,7 @@ static int64_t now(const struct decision_judge *judge)
 
 /* ---- the decisions in force ---- */
 
-static void remove_decision(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
+void decision_judge_remove(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
 {
     for (size_t i = judge->count; i-- > 0;) {
         if (judge->decisions[i].kind == kind && qvt_slice_equal(qvt_slice_text(judge->decisions[i].subject), subject)) {
@@ -41,12 +43,12 @@ static void remove_decision(struct decision_judge *judge, enum decision_kind kin
     }
 }
 
-static void add_decision(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject)
+void decision_judge_add(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject, uint64_t value)
 {
-    remove_decision(judge, kind, subject);
+    decision_judge_remove(judge, kind, subject);
     QVT_ASSERT(judge->count < DECISION_JUDGE_DECISIONS);
     struct decision *decision = &judge->decisions[judge->count++];
-    *decision = (struct decision){.kind = kind};
+    *decision = (struct decision){.kind = kind, .value = value};
     (void)snprintf(decision->subject, sizeof decision->subject, "%.*s", (int)subject.len, (const char *)subject.data);
 }
 
@@ -67,14 +69,14 @@ static void note_rollout_decisions(struct decision_judge *judge, const struct ch
     const qvt_slice target = qvt_slice_text(((const rollout_message *)image_message(image))->target_version);
     if (release_is_rollout_start(&judge->world->release, change, image)) {
         remove_earlier_starts(judge, release_parse_minor((const char *)target.data));
-        add_decision(judge, DECISION_START, target);
+        decision_judge_add(judge, DECISION_START, target, 0);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_PAUSED || change->event == CHANGE_EVENT_ROLLOUT_FROZEN) {
-        add_decision(judge, DECISION_STOP, target);
+        decision_judge_add(judge, DECISION_STOP, target, 0);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK) {
-        add_decision(judge, DECISION_ROLLBACK, target);
+        decision_judge_add(judge, DECISION_ROLLBACK, target, 0);
     } else if (change->event == CHANGE_EVENT_ROLLOUT_RESUMED) {
-        remove_decision(judge, DECISION_STOP, target);
-        remove_decision(judge, DECISION_ROLLBACK, target);
+        decision_judge_remove(judge, DECISION_STOP, target);
+        decision_judge_remove(judge, DECISION_ROLLBACK, target);
     }
 }
 
@@ -85,17 +87,17 @@ static void note_cordon_or_drain(struct decision_judge *judge, const struct chan
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
         if (silo.operator_scheduling == SCHEDULING_CORDONED) {
-            add_decision(judge, DECISION_CORDON, silo.id);
+            decision_judge_add(judge, DECISION_CORDON, silo.id, 0);
         } else {
             /* An uncordon also cancels a drain. */
-            remove_decision(judge, DECISION_CORDON, silo.id);
-            remove_decision(judge, DECISION_DRAIN, silo.id);
+            decision_judge_remove(judge, DECISION_CORDON, silo.id);
+            decision_judge_remove(judge, DECISION_DRAIN, silo.id);
         }
     } else if (image_kind(image) == RECORD_KIND_DRAIN && !drain_is_open(drain_view(image).phase)) {
-        remove_decision(judge, DECISION_DRAIN, image_key(image));
+        decision_judge_remove(judge, DECISION_DRAIN, image_key(image));
     } else if (image_kind(image) == RECORD_KIND_DRAIN && change->event == CHANGE_EVENT_DRAIN_CHANGED &&
                change->request_id.len > 0) {
-        add_decision(judge, DECISION_DRAIN, image_key(image));
+        decision_judge_add(judge, DECISION_DRAIN, image_key(image), 0);
     }
 }
 
@@ -111,7 +113,7 @@ static void note_rejected_builds(struct decision_judge *judge, const struct imag
         if (team_build_standing(service, build) == STANDING_REJECTED &&
             team_build_standing(before, build) != STANDING_REJECTED) {
             (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build, service->name);
-            add_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            decision_judge_add(judge, DECISION_REJECTION, qvt_slice_text(subject), 0);
         }
     }
 }
@@ -133,9 +135,9 @@ void decision_judge_note_rejections(struct decision_judge *judge, const struct c
         (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build_number_of(rollout->target_build->build_id),
                        rollout->service);
         if ((enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone) {
-            add_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            decision_judge_add(judge, DECISION_REJECTION, qvt_slice_text(subject), 0);
         } else if (change->event == CHANGE_EVENT_ROLLOUT_STARTED && !rollout->automatic) {
-            remove_decision(judge, DECISION_REJECTION, qvt_slice_text(subject));
+            decision_judge_remove(judge, DECISION_REJECTION, qvt_slice_text(subject));
         }
     }
 }
@@ -145,6 +147,10 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
     const struct store_model *store = &judge->world->store;
     const qvt_slice subject = qvt_slice_text(decision->subject);
     struct mirror_silo silo;
+    if (decision->kind >= DECISION_POLICY) {
+        return operator_write_is_stored(judge, decision);
+    }
+
     if (decision->kind == DECISION_REJECTION) {
         const struct image *image =
             store_model_find_record(store, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
@@ -278,6 +284,24 @@ void decision_judge_check_change(struct decision_judge *judge, const struct chan
             note_rollout_decisions(judge, change, change->puts[i]);
         }
         note_cordon_or_drain(judge, change, change->puts[i]);
+    }
+}
+
+/* Rule: a tracker puts back all writes that it knows in one change. In most stories, the next write to the same value
+ * comes sooner than PUT_BACK_US, so only this rule would notice a missing one. */
+void decision_judge_check_append(struct decision_judge *judge, unsigned tracker, const struct store_append *append)
+{
+    if (append->change_count == 0 || append->changes[0]->event != CHANGE_EVENT_DECISIONS_PUT_BACK ||
+        !position_equal(&append->changes[append->change_count - 1]->position, &judge->world->store.primary.head)) {
+        return;
+    }
+
+    for (const struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
+        const bool is_known = decision->processes[tracker] == judge->world->trackers[tracker].process;
+        if (decision->kind >= DECISION_POLICY && is_known && !decision->is_stored) {
+            BROKEN(judge, "r%u puts decisions back without the %s of %s", tracker, NAMES[decision->kind],
+                   decision->subject);
+        }
     }
 }
 

@@ -4,12 +4,13 @@
 #ifndef QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 #define QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 
-#include "server/record/change.h"
+#include "server/store/store.h"
 
 struct world;
 
-#define DECISION_JUDGE_DECISIONS 64u
+#define DECISION_JUDGE_DECISIONS 256u
 #define DECISION_JUDGE_TRACKERS 3u
+#define DECISION_SUBJECT_MAX 24u
 
 enum decision_kind {
     DECISION_START,
@@ -17,14 +18,24 @@ enum decision_kind {
     DECISION_ROLLBACK,
     DECISION_CORDON,
     DECISION_DRAIN,
-    DECISION_REJECTION
+    DECISION_REJECTION,
+
+    /* The kinds of operator_writes.h. */
+    DECISION_POLICY,
+    DECISION_RESUME,
+    DECISION_ADVANCE,
+    DECISION_UNCORDON,
+    DECISION_CANCEL,
+    DECISION_SKIP
 };
 
 /* A decision that is still in force. DECISION_STOP stands for a pause or a freeze. */
 struct decision {
     enum decision_kind kind;
-    char subject[16]; /* A silo id, a rollout's target version, or a build's letter followed by its service. */
-    bool is_stored;   /* The store's records reflect the decision now. */
+    /* A record's key, a rollout's target version or identity, or a build's letter followed by its service. */
+    char subject[DECISION_SUBJECT_MAX];
+    uint64_t value; /* What a decision of operator_writes.h has set. */
+    bool is_stored; /* The store's records reflect the decision now. */
 
     /* The store lost the decision's change. is_stored may still be true because of an earlier, equal decision. */
     bool was_lost;
@@ -47,6 +58,10 @@ struct decision_judge {
     uint64_t put_back; /* How many lost decisions trackers have restored. */
 };
 
+/* Notes a decision of the change that is being appended. It replaces the one of the same kind and subject. */
+void decision_judge_add(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject, uint64_t value);
+void decision_judge_remove(struct decision_judge *judge, enum decision_kind kind, qvt_slice subject);
+
 /* Checks a change against the rules. Call it before the store's primary applies the change. */
 void decision_judge_check_change(struct decision_judge *judge, const struct change *change);
 
@@ -58,6 +73,9 @@ void decision_judge_before_data_loss(struct decision_judge *judge);
 
 /* Checks that no decision has vanished without a loss of data. Call it whenever the store's data has changed. */
 void decision_judge_check_store(struct decision_judge *judge);
+
+/* Checks that a tracker that puts decisions back leaves none out. Call it after the store has handled its append. */
+void decision_judge_check_append(struct decision_judge *judge, unsigned tracker, const struct store_append *append);
 
 /* Returns whether some tracker has had enough time to adapt the builds' shares to an event at since_us. A tracker's
  * time starts again after each fault that hinders it. */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "server/mirror/audit.h"
 #include "server/record/silo_view.h"
 #include "tests/simulation/names.h"
 #include "tests/simulation/world.h"
@@ -220,12 +221,19 @@ static void forget_lost_policy(struct log_judge *judge, qvt_slice key)
 
 static void forget_rewritten_policies(struct log_judge *judge, const struct change *change)
 {
-    if (change->event == CHANGE_EVENT_POLICY_SET) {
-        forget_lost_policy(judge, image_key(change->puts[0]));
-    } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
+    if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         judge->policy_count = 0;
-    } else if (change->event == CHANGE_EVENT_POLICY_DELETED) {
-        forget_lost_policy(judge, change->deletes[0].key);
+    }
+
+    /* A deletion that finds nothing to delete has only its entry. */
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) != RECORD_KIND_AUDIT) {
+            continue;
+        }
+        const struct audit_view entry = audit_view(change->puts[i]);
+        if (entry.kind == RECORD_KIND_POLICY && !change_restores_records(change)) {
+            forget_lost_policy(judge, entry.key);
+        }
     }
 }
 

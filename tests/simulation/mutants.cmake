@@ -86,12 +86,36 @@ qvt_mutant(always_ready server/mirror/rollouts/ready.c
 qvt_mutant(too_few_ready server/mirror/rollouts/ready.c
     "type->target.ready <"
     "type->target.ready + 1 <" --releases)
-qvt_mutant(stop_stays_lost server/propose/recovery/put_back.c
+qvt_mutant(stop_stays_lost server/propose/recovery/put_rollouts.c
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases)
-qvt_mutant(cordon_stays_lost server/propose/recovery/put_back.c
-    "if (lost->has_scheduling) {\n        return put_dead_silo"
-    "if (lost->has_drain) {\n        return put_dead_silo" --releases)
+qvt_mutant(cordon_stays_lost server/propose/recovery/put_silos.c
+    "if (edit.scheduling != NULL) {\n        return put_dead_silo"
+    "if (edit.scheduling != NULL && edit.drain != NULL) {\n        return put_dead_silo" --releases)
+qvt_mutant(policy_deletion_stays_lost server/propose/recovery/put_policies.c
+    "return stored == NULL ? QVT_OK"
+    "return stored == NULL || write->record == NULL ? QVT_OK")
+qvt_mutant(earlier_write_wins server/mirror/recovery/writes.c
+    "write->time_us < time_us) {"
+    "write->time_us < time_us && kind != WRITE_POLICY) {")
+qvt_mutant(unchanged_write_does_not_count server/propose/recovery/confirm.c
+    "if (writes_cover(recent, &entry)) {"
+    "if (writes_cover(recent, &entry) || entry.kind == RECORD_KIND_POLICY) {")
+qvt_mutant(resume_stays_lost server/mirror/recovery/rollouts.c
+    "trail->lacks_decision |= is_lost; break;"
+    "break;" --releases)
+qvt_mutant(advance_stays_lost server/mirror/recovery/rollouts.c
+    "|= is_lost && is_advance(entry)"
+    "&= is_advance(entry)")
+qvt_mutant(uncordon_stays_lost server/propose/recovery/put_silos.c
+    "!has_staged_itself(edit)) {"
+    "!has_staged_itself(edit) && edit->known->operator_scheduling != SCHEDULING_UNSPECIFIED) {" --releases)
+qvt_mutant(cancel_stays_lost server/propose/recovery/put_silos.c
+    "stored.started_at_us > known->started_at_us ||\n"
+    "stored.started_at_us >= known->started_at_us ||\n" --callers)
+qvt_mutant(skip_stays_lost server/propose/recovery/put_owners.c
+    "service.skip = known->skip;"
+    "service.skip = stored->skip;" --services)
 qvt_mutant(replaced_starts_again server/propose/rollouts/type_rollout.c
     "build != NULL && build_starts(build, &edit.lineup)"
     "build != NULL" --releases)

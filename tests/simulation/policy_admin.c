@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/simulation/names.h"
+#include "tests/simulation/operator_writes.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_TIMEOUT_US = 900000, RETRY_FOR_US = 5000000 };
@@ -58,6 +59,12 @@ static void on_reply(void *data, const struct call_args *args, const struct repl
     admin->args.key[0] = '?'; /* The key "?" means that no request needs a retry. */
     if (args->kind == CALL_DELETE_CLUSTER && reply->status == QVT_OK && dice_per_mille(&admin->world->dice, 700)) {
         pause_all_writers(admin->world);
+    }
+
+    const bool writes_policy = args->kind == CALL_SET_POLICY || args->kind == CALL_DELETE_POLICY;
+    if (reply->status == QVT_OK && writes_policy && reply->position.revision > 0 &&
+        position_equal(&reply->position, &admin->world->store.primary.head)) {
+        operator_writes_note_policy(&admin->world->decisions, qvt_slice_text(record == 0 ? "" : "A"));
     }
 
     if (reply->status == QVT_OK) {

@@ -119,8 +119,8 @@ static bool standby_has_type(const struct store_node *standby)
 
 /* Advances an automatic release: first the policy, then the new version, and perhaps a fix.
  *
- * The new version waits until the policy's effect has reached the standby, because trackers do not restore a policy
- * after a fail-over. A version that cannot start gets no rollout, so a fix always follows it. */
+ * The new version waits until the policy's effect has reached the standby, because a fail-over may lose the policy
+ * together with each tracker that knew it. A version that cannot start gets no rollout, so a fix always follows it. */
 static void advance_automatic_release(struct release_operator *releaser)
 {
     struct world *world = releaser->world;

@@ -163,6 +163,7 @@ static void execute_request(struct request *request)
     case REQUEST_LOAD: copy_store_contents(request); break;
     case REQUEST_APPEND:
         store_model_append(store, request->append, link->tracker, link->conflicts, at_us, now(link), &request->answer);
+        decision_judge_check_append(&link->world->decisions, link->tracker, request->append);
         break;
     case REQUEST_RENEW:
         request->head = store->primary.head;

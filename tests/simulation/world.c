@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/wire.h"
+#include "tests/simulation/operator_writes.h"
 
 #define BEGIN_US INT64_C(1769731200000000)
 #define STORY_US INT64_C(40000000)
@@ -171,6 +172,7 @@ static bool check_change_with_judges(void *data, struct change *change)
     struct world *world = data;
     log_judge_check_change(&world->log_judge, change);
     upgrade_judge_check_change(&world->upgrades, change);
+    operator_writes_note_change(&world->decisions, change);
     if (world->has_homes) {
         homes_judge_check_change(&world->homes, change);
     }
@@ -263,6 +265,9 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->store.data = world;
     world->store.clock_offset_us = dice_between(&world->dice, -3000000, 3000000);
     world->store.lag_us = dice_between(&world->dice, 100, 200000);
+    if (story == STORY_PLAIN && seed % 3 == 1) {
+        world->store.lag_us *= 40; /* With such a lag, a fail-over also loses rare commands, such as an advance. */
+    }
 
     choose_limits(world);
     choose_network_quality(world);
@@ -358,6 +363,7 @@ static void run_with_silo_writes(struct world *world, int64_t until_us)
     while (world->broken[0] == '\0' && world->timeline.now_us < until_us) {
         run_until(world, world->timeline.now_us + dice_between(&world->dice, 0, 2 * ACT_US * world->time_scale));
         silo_send_random_write(&world->silos[dice_roll(&world->dice, world->silo_count)]);
+        decision_judge_turn(&world->decisions);
     }
 }
 
