@@ -153,6 +153,20 @@ class Recovery(Recipe):
         self.write("compose.override.yaml", REDIS_FILE)
         self.reboot_and_crash("qvtd", "redis")
 
+    def test_only_the_tracker_reaches_redis(self):
+        self.write("compose.override.yaml", REDIS_FILE)
+        self.follow(page_section("3. Start 1.0"))
+        addresses = self.succeed("docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' "
+                                 "$(docker compose ps -q redis)").split()
+
+        def ping_from(service):
+            return self.succeed(f"docker run --rm --network container:$(docker compose ps -q {service} | head -n 1) "
+                                f"--entrypoint sh redis:7 -c 'timeout 3 redis-cli -h {addresses[0]} ping; true'")
+
+        self.assertEqual(1, len(addresses))
+        self.assertIn("PONG", ping_from("qvtd"))
+        self.assertNotIn("PONG", ping_from("orders"))
+
     def test_an_older_backup_helps_after_the_volume_was_deleted(self):
         self.follow(page_section("3. Start 1.0"))
         self.succeed("./qvtctl policy update --mode backward")
