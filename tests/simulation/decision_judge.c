@@ -194,11 +194,17 @@ static bool has_tracker_seen(const struct decision_judge *judge, const struct tr
            tracker->head.revision >= position->revision;
 }
 
+/* A lost deletion or uncordon may seem stored only because the store has also lost the write before it. */
+static bool is_in_log(const struct decision *decision)
+{
+    return decision->is_stored && !(decision->kind >= DECISION_POLICY && decision->was_lost);
+}
+
 void decision_judge_before_data_loss(struct decision_judge *judge)
 {
     for (struct decision *decision = judge->decisions; decision < judge->decisions + judge->count; decision++) {
         decision->lost_us = now(judge);
-        for (unsigned i = 0; decision->is_stored && i < judge->world->tracker_count; i++) {
+        for (unsigned i = 0; is_in_log(decision) && i < judge->world->tracker_count; i++) {
             if (has_tracker_seen(judge, &judge->world->trackers[i], &decision->position)) {
                 decision->processes[i] = judge->world->trackers[i].process;
             }
@@ -213,7 +219,8 @@ void decision_judge_check_store(struct decision_judge *judge)
         bool was_stored = decision->is_stored;
         decision->is_stored = is_stored(judge, decision);
         decision->was_lost |= head->revision < decision->position.revision;
-        if (!was_stored && decision->is_stored) {
+        const bool is_accident = decision->kind >= DECISION_POLICY && decision->lost_us == now(judge);
+        if (!was_stored && decision->is_stored && !is_accident) {
             decision->position = *head;
             decision->was_lost = false;
             judge->put_back += decision->lost_us != 0;

@@ -59,6 +59,11 @@ static bool sets_skip(const struct audit_view *entry)
     return entry->kind == RECORD_KIND_SERVICE && audit_is_about_skip(entry);
 }
 
+static bool ends_skip(const struct audit_view *entry)
+{
+    return sets_skip(entry) || entry->event == CHANGE_EVENT_SERVICE_DELETED;
+}
+
 static bool stops_or_starts_rollout(const struct audit_view *entry)
 {
     return audit_effect_on_rollout(entry) != AUDIT_LEAVES && !audit_is_about_waiting(entry);
@@ -70,8 +75,8 @@ static bool never(const struct audit_view *entry)
     return false;
 }
 
-/* A write that replaces a whole record yields to each later decision about that record. Each other write yields only to
- * a write of its own kind. */
+/* A write yields to a later write of its own kind. If it replaces a whole record, it also yields to each other decision
+ * about that record. */
 static const struct {
     uint32_t record_kind; /* the record that has the value */
     bool (*is_shown_by)(const struct audit_view *entry);
@@ -85,7 +90,7 @@ static const struct {
     [WRITE_SERVICE] = {RECORD_KIND_SERVICE, replaces_service, changes_service},
     [WRITE_TYPE] = {RECORD_KIND_ACTOR_TYPE, replaces_type, changes_type_versions},
     [WRITE_FLOOR] = {RECORD_KIND_ACTOR_TYPE, sets_floor, sets_floor},
-    [WRITE_SKIP] = {RECORD_KIND_SERVICE, sets_skip, sets_skip},
+    [WRITE_SKIP] = {RECORD_KIND_SERVICE, sets_skip, ends_skip},
     [WRITE_ROLLOUT] = {RECORD_KIND_ROLLOUT, stops_or_starts_rollout, stops_or_starts_rollout},
 };
 

@@ -40,7 +40,7 @@ qvt_status put_service_write(struct draft *draft, const struct writes *lost, con
 
 static int64_t end_of_skip_us(const service_message *service)
 {
-    return service->skip == NULL ? 0 : timestamp_us(service->skip->ends_at);
+    return service == NULL || service->skip == NULL ? 0 : timestamp_us(service->skip->ends_at);
 }
 
 qvt_status put_skip_write(struct draft *draft, const struct writes *lost, const struct value_write *write)
@@ -48,8 +48,12 @@ qvt_status put_skip_write(struct draft *draft, const struct writes *lost, const 
     const service_message *known = write->record == NULL ? NULL : image_message(write->record);
     const service_message *stored = draft_service(draft, write->key);
     (void)lost;
-    if (known == NULL || stored == NULL || end_of_skip_us(known) == end_of_skip_us(stored)) {
+    if (known == NULL || end_of_skip_us(known) == end_of_skip_us(stored)) {
         return QVT_OK;
+    }
+    if (stored == NULL) {
+        /* The store has also lost the record of the service. */
+        return restore_service_again(draft, write);
     }
 
     service_message service = *stored;

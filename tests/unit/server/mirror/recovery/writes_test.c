@@ -409,6 +409,20 @@ static void a_service_is_deleted_again_unless_it_has_silos(void)
     }
 }
 
+static void a_waiting_skip_comes_back_with_its_lost_service(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    copy(&store, &tracker);
+    deploy(&tracker, "one");
+    write_skip(&tracker, true);
+
+    restore_decisions(&tracker, &store, false);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(mirror_service(store.mirror, ORDERS));
+    CU_ASSERT(has_waiting_skip(&store));
+    scene_deinit(&store);
+}
+
 static void a_lost_uncordon_does_not_admit_a_later_process_that_is_staged(void)
 {
     struct scene tracker, store;
@@ -441,4 +455,5 @@ SUITE_MAIN("server/mirror/writes", SUITE_CASE(a_lost_write_comes_back),
            SUITE_CASE(a_later_withdrawal_overrules_the_lost_skip_of_a_rollout),
            SUITE_CASE(a_lost_floor_does_not_go_down_after_a_later_rollout),
            SUITE_CASE(a_service_is_deleted_again_unless_it_has_silos),
+           SUITE_CASE(a_waiting_skip_comes_back_with_its_lost_service),
            SUITE_CASE(a_lost_uncordon_does_not_admit_a_later_process_that_is_staged))
