@@ -152,12 +152,18 @@ static qvt_status check_claims(struct draft *draft, const register_request *requ
     return QVT_OK;
 }
 
-/* Whether the registration claims slots from another history, and the hold has ended less than a lease time ago. */
+/* Whether the registration claims slots that the store cannot know. That is so if the silo is newer than the store. It
+ * is also so if the slots are from another history, and the hold has ended less than a lease time ago. */
 static bool shows_hold_ended_early(const struct draft *draft, const register_request *registration)
 {
     const struct batch *batch = draft->batch;
     if (registration->n_homes == 0 || registration->held == NULL || batch_homes_are_on_hold(batch)) {
         return false;
+    }
+
+    /* The store has never given this incarnation, so somebody has put an older copy of the store in its place. */
+    if (registration->held->incarnation > batch->last_incarnation) {
+        return true;
     }
 
     const char *store_id = registration->held->store_id;

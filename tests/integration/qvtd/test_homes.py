@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The tracker's side of homes, in memory and on SQLite."""
 
+import shutil
 import time
 
 import grpc
@@ -14,6 +15,28 @@ from homes_case import (LEASE_S, TYPE, HomesCase, OnDurableStores, OnEveryStore,
 class TestSqlite(HomesCase, OnEveryStore, OnDurableStores):
     def store(self):
         return self.sqlite()
+
+    def test_a_silo_that_is_newer_than_a_restored_file_begins_the_hold_again(self):
+        database = self.store().removeprefix("sqlite:")
+        server = self.tracker(lease_s=60)
+        create(server)
+        backup = shutil.copy(database, f"{self.folder}/backup.db")
+        a, b = self.silo(server, "a"), self.silo(server, "b")
+        self.settle([a, b], a=512, b=512)
+        seen, before = claim(server), slots(server)
+
+        # A silo that the file knows is no sign of a restore.
+        server.restart(crash=True)
+        self.assertEqual(b.incarnation, b.register(held=b.held(), homes=[seen]))
+        self.assertEqual(0, homes(server).hold_left.seconds)
+
+        server.stop()
+        shutil.copy(backup, database)
+        server.start()
+        self.assertEqual(a.incarnation, a.register(held=a.held(), homes=[seen]))
+        self.assertGreater(homes(server).hold_left.seconds, 0)
+        self.assertEqual(b.incarnation, b.register(held=b.held(), homes=[seen]))
+        self.assertEqual(before, slots(server))
 
 
 class TestMemory(HomesCase, OnEveryStore):
