@@ -119,29 +119,30 @@ void api_log_store_state(struct api *api)
     }
 }
 
-static void log_disk_state(struct api *api)
+void api_log_disk(const struct log *log, const struct store_disk *disk, struct store_disk *logged)
 {
-    const struct log *log = api->options.log;
-    const struct store_disk *disk = store_disk(api->options.store);
-
-    if (disk->hung_s > 0 && api->logged_disk.hung_s == 0) {
+    if (disk->hung_s > 0 && logged->hung_s == 0) {
         log_write(log, LOG_ERROR, "store hangs", log_uint("seconds", disk->hung_s),
                   log_text("why", "the disk of the database does not answer, so the tracker can change nothing"));
-    } else if (disk->hung_s == 0 && api->logged_disk.hung_s > 0) {
-        log_write(log, LOG_INFO, "store no longer hangs", log_uint("seconds", api->logged_disk.hung_s));
+    } else if (disk->hung_s == 0 && logged->hung_s > 0) {
+        log_write(log, LOG_INFO, "store no longer hangs", log_uint("seconds", logged->hung_s));
     }
 
-    if (disk->deleted != NULL && api->logged_disk.deleted == NULL) {
-        log_write(log, LOG_ERROR, "store deleted", log_text("file", disk->deleted),
+    if (disk->mishaps.mend_count != logged->mishaps.mend_count) {
+        log_write(log, LOG_WARN, "store mended", log_text("why", disk->mishaps.last_mend));
+    }
+    if (disk->mishaps.given_up != NULL && logged->mishaps.given_up == NULL) {
+        log_write(log, LOG_ERROR, "store deleted", log_text("why", disk->mishaps.given_up),
                   log_text("advice", "run qvtctl snapshot save for each cluster before the tracker stops"));
     }
-    api->logged_disk = *disk;
+    *logged = *disk;
 }
 
 /* The turn lets the driver update the health of the gRPC port. */
-static void on_disk_change(void *api)
+static void on_disk_change(void *data)
 {
-    log_disk_state(api);
+    struct api *api = data;
+    api_log_disk(api->options.log, store_disk(api->options.store), &api->logged_disk);
     api_wake(api);
 }
 
@@ -370,6 +371,12 @@ static void check_loading_clusters(struct api *api)
         break;
     }
 
+    /* A store without its file loads each cluster as empty. */
+    const char *given_up = store_disk(api->options.store)->mishaps.given_up;
+    if (given_up != NULL) {
+        (void)qvt_error_set(&api->fault, QVT_UNAVAILABLE, NULL, "the start has failed, because %s", given_up);
+    }
+
     if (api->fault.status != QVT_OK) {
         api->has_failed = true;
         store_abandon(api->options.store, &api->fault);
@@ -508,6 +515,7 @@ qvt_status api_new(struct api **out, const struct api_options *options)
 
     name_tracker(api);
     store_watch_disk(options->store, on_disk_change, api);
+    api_log_disk(options->log, store_disk(options->store), &api->logged_disk);
     *out = api;
     list_clusters(api);
     return QVT_OK;

@@ -124,6 +124,9 @@ const char *api_append_refusal(const struct api *api); /* as store_append_refusa
 const struct store_metrics *api_store_metrics(const struct api *api);
 const struct store_disk *api_store_disk(const struct api *api);
 
+/* Logs how the disk differs from *logged, and updates *logged. The API does this by itself until it is closed. */
+void api_log_disk(const struct log *log, const struct store_disk *disk, struct store_disk *logged);
+
 /* A call that has ended, over gRPC or HTTP. */
 struct api_call {
     enum call_protocol protocol;

@@ -10,7 +10,8 @@
  * refused or changes nothing opens no cluster.
  *
  * On a shared store, the answer to an operator's decision waits until the store has replicated the decision. It waits
- * even if the decision changes nothing, because it may repeat one that is not replicated yet.
+ * even if the decision changes nothing, because it may repeat one that is not replicated yet. With SQLite, the answer
+ * waits for a checkpoint.
  *
  * The call fails if the command is refused or the store fails, if there would be too many clusters, or if a new cluster
  * cannot be loaded in time. A command is dropped if its caller has gone before it is proposed. */
@@ -135,7 +136,7 @@ static void reply_to_write(struct write *write, const struct replica_outcome *ou
     const bool is_repeated = requests_has(replica_mirror(cluster->replica), qvt_slice_text(write->plan.request_id));
     encode_unchanged_flag(&encoder, &write->plan, !outcome->changed && !is_repeated);
 
-    if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
+    if (is_decision(&write->plan.command)) {
         reply_when_replicated(write, &encoder);
     } else {
         answer_end(&encoder, write->unary);
@@ -213,6 +214,20 @@ static qvt_status check_caller_still_waits(void *data, qvt_error *error)
     return QVT_OK;
 }
 
+/* A store that has given its file up saves nothing. Silos repeat their writes after a restart, but operators do not. */
+static qvt_status check_write_may_go_on(void *data, qvt_error *error)
+{
+    const struct write *write = data;
+    const char *given_up = store_disk(write->cluster->api->options.store)->mishaps.given_up;
+    if (given_up != NULL && is_decision(&write->plan.command)) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
+                             "nothing was written, because %s. Save a snapshot of each cluster, and restart the "
+                             "tracker. `qvtctl status` shows the commands",
+                             given_up);
+    }
+    return check_caller_still_waits(data, error);
+}
+
 /* Whether a silo unregisters itself. Such a command is written even if its caller has gone: a silo that exits need not
  * wait for the answer, and the end of an incarnation cannot undo a later write. */
 static bool ends_incarnation(const struct command *command)
@@ -245,7 +260,7 @@ static void submit_write(struct write *write)
     }
 
     cluster->submitted++;
-    write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_caller_still_waits;
+    write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_write_may_go_on;
     write->plan.command.is_history_young = replica_is_history_young(cluster->replica);
 
     if (write->plan.needs_baseline) {

@@ -60,6 +60,7 @@ struct server {
     struct file_watch tls_files;
     struct start_wait start_wait;
     struct store *store;
+    struct store_disk logged_disk; /* while the store closes */
     struct authorizer *authorizer; /* NULL: without --auth-file */
     struct api *api;
     struct driver driver;
@@ -188,11 +189,21 @@ static void on_store_closed(void *data)
     uv_close((uv_handle_t *)&server->certificate_timer, NULL);
 }
 
+/* The store checks its files once more when it closes, and the API is gone by then. */
+static void on_disk_change(void *data)
+{
+    struct server *server = data;
+    api_log_disk(server->log, store_disk(server->store), &server->logged_disk);
+}
+
 static void on_gateway_closed(void *data)
 {
     struct server *server = data;
     server->gateway = NULL;
     driver_close(&server->driver);
+
+    server->logged_disk = *store_disk(server->store);
+    store_watch_disk(server->store, on_disk_change, server);
     store_close(server->store, on_store_closed, server);
 }
 

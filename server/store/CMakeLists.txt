@@ -43,11 +43,14 @@ qvt_library(qvt_store
         redis/survey.c
         redis/url.c
         redis/values.c
+        sqlite/check.c
+        sqlite/checkpoint.c
         sqlite/file.c
         sqlite/log.c
         sqlite/monitor.c
         sqlite/saved.c
         sqlite/sqlite.c
+        sqlite/stamp.c
         store.c
         ${embedded_scripts}
     LINK qvt_propose qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)

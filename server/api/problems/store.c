@@ -104,7 +104,7 @@ static void find_hung_disk(struct problems *problems, const struct store_disk *d
 /* The file is named after the cluster, so that the commands for several clusters do not overwrite each other's. */
 static void find_deleted_file(struct problems *problems, const struct store_disk *disk)
 {
-    if (disk->deleted == NULL) {
+    if (disk->mishaps.given_up == NULL) {
         return;
     }
 
@@ -116,9 +116,10 @@ static void find_deleted_file(struct problems *problems, const struct store_disk
                                     .subject = qvt_slice_text(problems->cluster->name),
                                     .command = {"snapshot save", .arguments = {qvt_slice_text(file)}}};
     problems_add(problems, &problem,
-                 "%s was deleted, so a restart would lose data. First save a snapshot of each cluster. Then restart "
-                 "the tracker, and restore this cluster with %s",
-                 disk->deleted,
+                 "%s. The tracker serves silos from its memory, but saves nothing, and refuses the changes of "
+                 "operators. First save a snapshot of each cluster. Then restart the tracker. Unless you have put a "
+                 "backup in place on purpose, restore this cluster with %s",
+                 disk->mishaps.given_up,
                  ADVICE_TEXT(problems->cluster->name, "snapshot restore", .arguments = {qvt_slice_text(file)}));
 }
 

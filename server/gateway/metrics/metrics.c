@@ -157,7 +157,8 @@ static void write_disk(struct prometheus *prometheus, const struct store_disk *d
     prometheus_single(prometheus, "qvt_store_hung_seconds", PROMETHEUS_GAUGE,
                       "How long the disk of the database has not answered; 0 below 10 s.", disk->hung_s);
     prometheus_single(prometheus, "qvt_store_deleted", PROMETHEUS_GAUGE,
-                      "1 if a file of the database was deleted while the tracker ran.", disk->deleted != NULL ? 1 : 0);
+                      "1 if the tracker has given up its deleted or replaced database, and saves nothing.",
+                      disk->mishaps.given_up != NULL ? 1 : 0);
 }
 
 /* One value for each protocol. */

@@ -20,11 +20,6 @@ static const char read_sql[] = "SELECT part" FROM_PARTS " AND saved.store_id = l
 static const char drop_sql[] = "DELETE FROM saved WHERE id IN (SELECT saved.id" FROM_PARTS ")";
 static const char drop_orphans_sql[] = "DELETE FROM saved WHERE store_id NOT IN (SELECT store_id FROM logs)";
 
-static bool has_table(const struct sqlite_file *file)
-{
-    return sqlite3_table_column_metadata(file->db, NULL, "saved", NULL, NULL, NULL, NULL, NULL, NULL) == SQLITE_OK;
-}
-
 static qvt_status prepare_for_part(const struct sqlite_file *file, const char *sql, const char *cluster,
                                    uint32_t number, sqlite3_stmt **out, qvt_error *error)
 {
@@ -45,7 +40,7 @@ static qvt_status run_and_finalize(const struct sqlite_file *file, sqlite3_stmt 
 
 qvt_status sqlite_drop_parts(const struct sqlite_file *file, const char *cluster, uint32_t first, qvt_error *error)
 {
-    if (!has_table(file)) {
+    if (!sqlite_file_has_table(file, "saved")) {
         return QVT_OK;
     }
 
@@ -57,7 +52,8 @@ qvt_status sqlite_drop_parts(const struct sqlite_file *file, const char *cluster
 void sqlite_drop_orphaned_parts(const struct sqlite_file *file)
 {
     sqlite3_stmt *statement;
-    if (has_table(file) && sqlite_file_prepare(file, drop_orphans_sql, &statement, NULL) == QVT_OK) {
+    if (sqlite_file_has_table(file, "saved") &&
+        sqlite_file_prepare(file, drop_orphans_sql, &statement, NULL) == QVT_OK) {
         (void)run_and_finalize(file, statement, NULL);
     }
 }
@@ -128,7 +124,7 @@ struct read_job {
 static qvt_status run_read(struct sqlite_job *base, struct sqlite_file *file, qvt_error *error)
 {
     struct read_job *job = (struct read_job *)(void *)base;
-    if (!has_table(file)) {
+    if (!sqlite_file_has_table(file, "saved")) {
         return QVT_OK;
     }
 

@@ -1,7 +1,9 @@
 /* The embedded durable store: one SQLite file, one process, what is acknowledged is on disk. Work runs on libuv's pool,
  * answers come on the loop; changes of all clusters that wait meanwhile share one commit. Several logs may be open on
  * one cluster: each is told what the others append. The process ends if fsync fails: nothing is known of the disk
- * then. */
+ * then.
+ *
+ * The store writes deleted files anew, and gives up a file that somebody has replaced. store_disk reports both. */
 #ifndef QVT_SERVER_STORE_SQLITE_SQLITE_H
 #define QVT_SERVER_STORE_SQLITE_SQLITE_H
 
@@ -12,7 +14,10 @@
 
 /* Opens or creates the file and locks it for life; blocks. Loop and clock must outlive the store. FAILED_PRECONDITION:
  * in use by another process (retry_delay_ms is set), not a qvt file, or written by a newer version; UNAVAILABLE: cannot
- * be opened or written; DATA_LOSS: damaged; each with a one-line message in *error. NO_MEMORY. */
+ * be opened or written; DATA_LOSS: damaged; each with a one-line message in *error. NO_MEMORY.
+ *
+ * If the write-ahead log belongs to another state of the file, the log is renamed. If the file has no stamp that would
+ * prove this, the result is DATA_LOSS. */
 QVT_MUST_CHECK qvt_status store_sqlite_new(struct store **out, uv_loop_t *loop, const char *path,
                                            const struct clock *clock, qvt_error *error);
 

@@ -203,6 +203,22 @@ class GoingBack(Case, SceneCase):
                 self.assertEqual(policies(source), policies(target))
 
 
+class Crashes(Case):
+    def test_each_release_goes_on_with_the_wal_file_that_a_killed_tracker_has_left(self):
+        silos = set()
+        for number, build in enumerate((BEFORE, TODAY, BEFORE, TODAY, TODAY, BEFORE, BEFORE, TODAY) * 2):
+            tracker = self.run_tracker(build, self.sqlite())
+            self.assertEqual(silos, found(tracker))
+
+            # In the second half, today's tracker has a checkpoint in each run.
+            if number >= 8:
+                qvtctl(build, tracker, "policy", "set", f"Type{number}", "--mode", "backward")
+            silos.add(f"silo-{number}")
+            register(build, tracker, f"silo-{number}", "1.0.0")
+            tracker.kill()
+            self.assertNotIn('event="store', tracker.log())
+
+
 class SavedCallers(Case):
     def run_tracker_with_caller(self, build, store, caller):
         """The caller needs the build 1.0 of orders, while 1.1 is rolled out."""

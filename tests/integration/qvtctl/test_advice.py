@@ -610,12 +610,6 @@ class Homes(homes_case.HomesCase, AdviceCase):
 
 class DeletedDatabase(AdviceCase):
     def test_store_deleted(self):
-        self.delete_and_follow_advice("qvt.db*")
-
-    def test_only_the_wal_file_is_deleted(self):
-        self.delete_and_follow_advice("qvt.db-wal")
-
-    def delete_and_follow_advice(self, files):
         self.server = self.serve(store=self.sqlite())
         self.enterContext(contextlib.chdir(self.folder))
         self.do("policy set --mode backward")
@@ -623,11 +617,9 @@ class DeletedDatabase(AdviceCase):
         self.build("bad", version="1.1.0")
         self.do("rollout rollback orders")
         self.do("silo cordon b")
-        for path in Path(self.folder).glob(files):
-            path.unlink()
+        Path(self.folder, "qvt.db").write_bytes(b"")
 
         problem = self.problem("STORE_DELETED", "critical")
-        self.do("policy set Late --mode minor")
         self.paste(problem["command"])
         self.server.restart()
         [restore] = re.findall("`(.*?)`", problem["text"])
@@ -637,7 +629,6 @@ class DeletedDatabase(AdviceCase):
         self.build("v1", "a", "b", version="1.1.0")
         self.call()
         self.assertEqual({"a"}, set(self.caller.next_picks()))
-        self.assertIn("Late", self.do("policy list"))
         self.assertEqual([], self.problems("STORE_DELETED"))
 
 

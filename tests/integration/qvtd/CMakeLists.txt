@@ -1,5 +1,5 @@
 set(suites
-    audit bad_input certificates change_log configuration conflicts contract_mismatch disk_faults drains durability expiry finds
+    audit bad_input certificates change_log configuration conflicts contract_mismatch disk_faults drains expiry finds
     gone_callers grpc health_check homes host http identity last_answer limits lists operations origins positions records reload
     rollouts routes secrets service_manager service_records side_effects small_upgrades standstill stop_check stopping tls traffic reported_problems tls_keys typed_input
     silo_warnings surroundings waits watch watch_resume whole_answers writes)
@@ -21,6 +21,10 @@ set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_complaints.py")
 qvt_script_test(integration_qvtd_complaints COMMAND ${run} --except LossOfData TwoTypes LABELS integration)
 qvt_script_test(integration_qvtd_complaints_types COMMAND ${run} TwoTypes LABELS integration)
 qvt_script_test(integration_qvtd_complaints_loss COMMAND ${run} LossOfData LABELS integration soak)
+
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_durability.py")
+qvt_script_test(integration_qvtd_durability COMMAND ${run} --except ManyKills LABELS integration)
+qvt_script_test(integration_qvtd_durability_many_kills COMMAND ${run} ManyKills LABELS integration soak TIMEOUT 1200)
 
 # `./dev soak floods` runs all classes without sanitizers, where the tracker gets only 1 GB of address space.
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_slow_readers.py")

@@ -15,7 +15,6 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness
 
-ROUNDS = 20
 WORKERS = 8
 SILOS_A_WORKER = 12
 
@@ -96,7 +95,45 @@ class Worker:
             silo.known, silo.asked = found, None
 
 
+class Operator:
+    """Changes one policy again and again, until the server is gone. So many kills hit a checkpoint."""
+
+    def __init__(self, server, rng):
+        self.server = server
+        self.messages = harness.messages()
+        self.rng = rng
+        self.acknowledged = 0
+        self.decide()
+
+    def range_of(self, number):
+        return f">=1.{number}.0"
+
+    def decide(self):
+        policy = self.messages.Policy(range=self.range_of(self.acknowledged + 1))
+        self.server.stub().SetPolicy(self.messages.SetPolicyRequest(actor_type="Decided", policy=policy), timeout=30)
+        self.acknowledged += 1
+
+    def run(self):
+        import grpc
+
+        longest_pause_s = self.rng.choice([0, 0.02, 0.3])
+        with contextlib.suppress(grpc.RpcError):
+            while True:
+                self.decide()
+                time.sleep(self.rng.uniform(0, longest_pause_s))
+
+    def check(self):
+        """The policy is as it was acknowledged, or as the one request in flight would have it."""
+        found = self.server.stub().GetPolicy(self.messages.GetPolicyRequest(actor_type="Decided"), timeout=30).policy.range
+        if found == self.range_of(self.acknowledged + 1):
+            self.acknowledged += 1
+        elif found != self.range_of(self.acknowledged):
+            raise AssertionError(f"acknowledged {self.range_of(self.acknowledged)}, found {found}")
+
+
 class KillNine(harness.TestCase):
+    rounds = 20
+
     def records(self, server):
         messages, found, token = harness.messages(), {}, ""
         while True:
@@ -122,10 +159,11 @@ class KillNine(harness.TestCase):
         rng = random.Random(seed)
         server = self.serve("--history-changes=1000", store=self.sqlite())
         workers = [Worker(server, i, random.Random(rng.random())) for i in range(WORKERS)]
+        operator = Operator(server, random.Random(rng.random()))
         acknowledged = 0
-        for _ in range(ROUNDS):
+        for _ in range(self.rounds):
             seen = []
-            threads = [threading.Thread(target=worker.run) for worker in workers]
+            threads = [threading.Thread(target=writer.run) for writer in (*workers, operator)]
             threads.append(threading.Thread(target=self.watch_revision, args=(server, seen)))
             for thread in threads:
                 thread.start()
@@ -137,8 +175,13 @@ class KillNine(harness.TestCase):
                 self.assertFalse(thread.is_alive())
             server.restart(crash=True)
             acknowledged += self.expect_everything(server, workers, seen)
-        print(f"{acknowledged} acknowledged writes")
-        self.assertGreater(acknowledged, ROUNDS * WORKERS)
+            operator.check()
+        print(f"{self.rounds} kills, {acknowledged} acknowledged writes of silos, {operator.acknowledged} decisions")
+        self.assertGreater(acknowledged, self.rounds * WORKERS)
+        self.assertGreater(operator.acknowledged, self.rounds)
+
+        self.assertNotRegex(server.log(), 'level=(warn|error) event="store')
+        self.assertEqual({"qvt.db", "qvt.db-wal"}, set(os.listdir(self.folder)))
 
     def expect_everything(self, server, workers, seen):
         found, head = self.records(server)
@@ -158,6 +201,10 @@ class KillNine(harness.TestCase):
         """The position is a point of this history: same revision, same token."""
         messages = harness.messages()
         server.stub().ListSilos(messages.ListSilosRequest(page_size=1, min_position=position), timeout=30)
+
+
+class ManyKills(KillNine):
+    rounds = 300
 
     def test_a_second_server_on_the_file_ends_with_2_and_harms_nothing(self):
         server = self.serve(store=self.sqlite())

@@ -349,6 +349,54 @@ static void a_checkpoint_on_a_full_disk_is_tried_again(void)
     end();
 }
 
+static void note_checkpoint(void *data, const qvt_error *error)
+{
+    CU_ASSERT_PTR_NULL(error);
+    *(bool *)data = true;
+}
+
+static void wait_for_checkpoint(struct store_log *log)
+{
+    bool done = false;
+    store_wait_for_replication(log, note_checkpoint, &done);
+    scene_wait(&scene, &done);
+}
+
+/* The disk fills up before or after the stamp's page, while the log still has the stamp of the run before. */
+static void a_checkpoint_that_fails_halfway_is_no_replaced_file(void)
+{
+    for (int64_t room = 0; room <= 8 * 4096; room += 4096) {
+        struct position head = {.revision = 0};
+        struct appended answer;
+        qvt_error error;
+        begin();
+        struct store_log *log = scene_log(&scene, "c");
+        append_big(log, &head, &answer);
+        store_close_log(log);
+        faulty_disk.file_room = 0;
+        scene_stop(&scene);
+
+        faulty_disk_repair();
+        EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+        log = scene_log(&scene, "c");
+        faulty_disk.file_room = room;
+        wait_for_checkpoint(log);
+        EXPECT_COMPARE(faulty_disk.refusals, >, 0);
+
+        append_big(log, &head, &answer);
+        EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+        store_close_log(log);
+        scene_stop(&scene);
+
+        EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+        EXPECT_EQUAL(store_disk(scene.store)->mishaps.mend_count, 0);
+        log = scene_log(&scene, "c");
+        expect_head(log, &head);
+        store_close_log(log);
+        end();
+    }
+}
+
 static void closing_on_a_full_disk_loses_nothing(void)
 {
     struct position head = {.revision = 0};
@@ -507,6 +555,7 @@ int main(int argc, char **argv)
         SUITE_CASE(a_save_that_the_disk_refuses_fails_no_append),
         SUITE_CASE(an_append_that_a_full_disk_refused_is_absent_after_a_crash),
         SUITE_CASE(a_checkpoint_on_a_full_disk_is_tried_again),
+        SUITE_CASE(a_checkpoint_that_fails_halfway_is_no_replaced_file),
         SUITE_CASE(closing_on_a_full_disk_loses_nothing),
         SUITE_CASE(a_failed_fsync_ends_the_process_with_a_clear_line),
         SUITE_CASE(appends_that_wait_share_one_commit),
