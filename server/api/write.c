@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/advice.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "credentials/caller.h"
@@ -222,8 +223,8 @@ static qvt_status check_write_may_go_on(void *data, qvt_error *error)
     if (given_up != NULL && is_decision(&write->plan.command)) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
                              "nothing was written, because %s. Save a snapshot of each cluster, and restart the "
-                             "tracker. `qvtctl status` shows the commands",
-                             given_up);
+                             "tracker. %s shows the commands",
+                             given_up, ADVICE_TEXT(write->cluster->name, "status"));
     }
     return check_caller_still_waits(data, error);
 }
