@@ -42,7 +42,8 @@ class Sqlite(SavingCase):
 
     def crash_when_saved(self, caller):
         """No request wakes the tracker before the save. The write after the save shows that it is committed."""
-        until(lambda: caller.encode() in Path(self.file + "-wal").read_bytes(), 8, f"the save of {caller}")
+        files = (Path(self.file + "-wal"), Path(self.file))  # a checkpoint moves the save from the first to the second
+        until(lambda: any(caller.encode() in file.read_bytes() for file in files), 8, f"the save of {caller}")
         self.deploy(f"front-1.0-{time.monotonic_ns()}")
         self.server.restart(crash=True)
 
