@@ -52,8 +52,8 @@ groups:
         expr: max by (instance) (qvt_store_deleted) > 0
         labels: {severity: critical}
         annotations:
-          summary: "the database of {{ $labels.instance }} was deleted, so a restart would lose data"
-          description: Run qvtctl snapshot save for each cluster now. Then restart the tracker, and restore the snapshots.
+          summary: "the database of {{ $labels.instance }} was deleted or replaced, so the tracker saves nothing"
+          description: Operators can change nothing. Run qvtctl snapshot save for each cluster now. Then restart the tracker, and restore the snapshots.
       - alert: QvtHistoryLost
         expr: max(increase(qvt_histories_lost_total[10m])) > 0
         labels: {severity: critical}
