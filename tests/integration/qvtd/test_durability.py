@@ -202,10 +202,6 @@ class KillNine(harness.TestCase):
         messages = harness.messages()
         server.stub().ListSilos(messages.ListSilosRequest(page_size=1, min_position=position), timeout=30)
 
-
-class ManyKills(KillNine):
-    rounds = 300
-
     def test_a_second_server_on_the_file_ends_with_2_and_harms_nothing(self):
         server = self.serve(store=self.sqlite())
         workers = [Worker(server, 0, random.Random(1))]
@@ -221,6 +217,10 @@ class ManyKills(KillNine):
         thread.join(harness.PATIENCE_S)
         server.restart(crash=True)
         self.assertGreater(self.expect_everything(server, workers, []), 0)
+
+
+class ManyKills(KillNine):
+    rounds = 300
 
 
 class FullDisk(harness.TestCase):

@@ -349,17 +349,24 @@ static void a_checkpoint_on_a_full_disk_is_tried_again(void)
     end();
 }
 
+struct checkpoint_answer {
+    bool done;
+    qvt_status status;
+};
+
 static void note_checkpoint(void *data, const qvt_error *error)
 {
-    CU_ASSERT_PTR_NULL(error);
-    *(bool *)data = true;
+    struct checkpoint_answer *answer = data;
+    answer->status = error == NULL ? QVT_OK : error->status;
+    answer->done = true;
 }
 
-static void wait_for_checkpoint(struct store_log *log)
+static qvt_status wait_for_checkpoint(struct store_log *log)
 {
-    bool done = false;
-    store_wait_for_replication(log, note_checkpoint, &done);
-    scene_wait(&scene, &done);
+    struct checkpoint_answer answer = {.done = false};
+    store_wait_for_replication(log, note_checkpoint, &answer);
+    scene_wait(&scene, &answer.done);
+    return answer.status;
 }
 
 /* The disk fills up before or after the stamp's page, while the log still has the stamp of the run before. */
@@ -380,7 +387,7 @@ static void a_checkpoint_that_fails_halfway_is_no_replaced_file(void)
         EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
         log = scene_log(&scene, "c");
         faulty_disk.file_room = room;
-        wait_for_checkpoint(log);
+        EXPECT_EQUAL(wait_for_checkpoint(log), QVT_OK);
         EXPECT_COMPARE(faulty_disk.refusals, >, 0);
 
         append_big(log, &head, &answer);
@@ -427,6 +434,25 @@ static void a_failed_fsync_ends_the_process_with_a_clear_line(void)
     EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), EXIT_FAILURE);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "fsync failed"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, scene.path));
+    end();
+}
+
+/* ---- a replaced file ---- */
+
+static void a_decision_is_not_confirmed_if_the_file_is_replaced_before_its_checkpoint(void)
+{
+    struct position head = {.revision = 0};
+    struct appended answer;
+    begin();
+    struct store_log *log = scene_log(&scene, "c");
+    copy_file("", ".copy");
+    append_big(log, &head, &answer);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+
+    move_file(".copy", "");
+    EXPECT_EQUAL(wait_for_checkpoint(log), QVT_UNAVAILABLE);
+    CU_ASSERT_PTR_NOT_NULL(store_disk(scene.store)->mishaps.given_up);
+    store_close_log(log);
     end();
 }
 
@@ -558,6 +584,7 @@ int main(int argc, char **argv)
         SUITE_CASE(a_checkpoint_that_fails_halfway_is_no_replaced_file),
         SUITE_CASE(closing_on_a_full_disk_loses_nothing),
         SUITE_CASE(a_failed_fsync_ends_the_process_with_a_clear_line),
+        SUITE_CASE(a_decision_is_not_confirmed_if_the_file_is_replaced_before_its_checkpoint),
         SUITE_CASE(appends_that_wait_share_one_commit),
         SUITE_CASE(a_conflict_in_a_group_does_not_harm_the_others),
         SUITE_CASE(no_renewal_is_confirmed_while_the_end_of_the_lease_is_written),
