@@ -24,8 +24,7 @@ qvt_script_test(integration_qvtd_complaints_loss COMMAND ${run} LossOfData LABEL
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_durability.py")
 qvt_script_test(integration_qvtd_durability COMMAND ${run} --except ManyKills LABELS integration)
-qvt_script_test(integration_qvtd_durability_many_kills COMMAND ${run} ManyKills.test_every_acknowledged_write_survives
-    LABELS integration soak TIMEOUT 1200)
+qvt_script_test(integration_qvtd_durability_many_kills COMMAND ${run} ManyKills LABELS integration soak TIMEOUT 1200)
 
 # `./dev soak floods` runs all classes without sanitizers, where the tracker gets only 1 GB of address space.
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_slow_readers.py")
