@@ -5,20 +5,21 @@
  * that find the connection free. A disk that is never idle gets no checkpoints from ticks, which would slow it further.
  *
  * A long log also gets a checkpoint. That one leaves the log's room on the disk, because more writes will follow, and a
- * sync costs more if the file has grown.
+ * sync costs more if the file has grown. So the store then also waits more ticks before it empties the log.
  *
  * If a checkpoint fails, the log still has all data. The store tries again after more ticks or more pages. */
 #include <stdlib.h>
 
 #include "server/store/sqlite/base.h"
 
-enum { CHECKPOINT_TICKS = 3 };
+enum { CHECKPOINT_TICKS = 3, CHECKPOINT_TICKS_UNDER_LOAD = 8 };
 
 bool sqlite_checkpoint(struct sqlite_store *store, int mode)
 {
     const bool has_succeeded = sqlite_file_checkpoint(&store->file, mode);
     sqlite_stamps_note_checkpoint(&store->stamps, has_succeeded);
     store->idle_ticks = 0;
+    store->is_under_load = mode == SQLITE_CHECKPOINT_PASSIVE;
     return has_succeeded;
 }
 
@@ -57,7 +58,7 @@ void sqlite_tick(struct sqlite_store *store)
     }
 
     store->tick = (struct sqlite_job){.run = run_nothing, .finish = finish_tick};
-    if (store->idle_ticks >= CHECKPOINT_TICKS) {
+    if (store->idle_ticks >= (store->is_under_load ? CHECKPOINT_TICKS_UNDER_LOAD : CHECKPOINT_TICKS)) {
         store->tick.run = run_due_checkpoint;
     } else if (store->idle_ticks == CHECKPOINT_TICKS - 1) {
         /* An empty transaction gives a file of an earlier release its first stamp, in time for the checkpoint. */
