@@ -76,7 +76,7 @@ class Story(redis_harness.TestCase):
 
     def end_processes(self):
         members = [*self.callers, *self.silos.values()]
-        crashed = [member.name for member in members if member.has_crashed()]
+        crashed = [(member.name, member.process.returncode) for member in members if member.has_crashed()]
         for process in self.releases + members:
             process.kill()
         if crashed or not self._outcome.result.wasSuccessful():
