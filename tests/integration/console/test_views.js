@@ -212,7 +212,8 @@ scenes({
 
   async 'a store out of reach needs attention until it is back'({ start, open }) {
     const port = await freePort();
-    const redis = await startProgram('redis-server', ['--bind', '127.0.0.1', '--port', port, '--appendonly', 'yes', '--dir', temporaryFolder()], /ready to accept/i);
+    const flags = ['--bind', '127.0.0.1', '--port', port, '--appendonly', 'yes', '--dir', temporaryFolder()];
+    const redis = await startProgram('redis-server', flags, /ready to accept/i);
     try {
       const tracker = await start({ store: `redis://127.0.0.1:${port}` });
       await tracker.fillShop();
