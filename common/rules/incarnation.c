@@ -4,7 +4,8 @@
  * repeats its registration keeps its incarnation, unless the silo is dead by then. If the store has lost data, a
  * process gets back the incarnation that it still holds. A process that was replaced is refused with SUPERSEDED.
  *
- * These rules tell processes apart by their instance ids. A request without one counts as the process in the record. */
+ * These rules tell processes apart by their instance ids. A request without one counts as the process in the record,
+ * unless it shows a restart. */
 #include "rules/incarnation.h"
 
 #include <inttypes.h>
@@ -28,6 +29,22 @@ static bool is_from_other_history(const struct incarnation_request *request, uin
     return held > 0 && request->held_store_id[0] != '\0' && strcmp(request->held_store_id, request->store_id) != 0;
 }
 
+static enum proto_silo_status asked_status(const struct incarnation_request *request)
+{
+    return request->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : request->status;
+}
+
+/* A silo without an instance id has restarted if it was on its way out, and now asks to serve as another program. A
+ * script that only repeats its registration describes the same program, so its drain stays. */
+static bool shows_restart(const struct incarnation_request *request, struct incarnation before)
+{
+    const bool is_anonymous = request->instance_id.len == 0 && before.instance_id.len == 0 && request->held == 0;
+    const bool has_drain = before.scheduling == SCHEDULING_DRAINING || request->has_queued_drain;
+    const bool ends_drain = has_drain && request->scheduling != SCHEDULING_DRAINING;
+    const bool takes_status_back = asked_status(request) < before.status;
+    return is_anonymous && request->is_other_program && (ends_drain || takes_status_back);
+}
+
 /* The first rule that matches decides. */
 static enum verdict choose_incarnation(const struct incarnation_request *request, struct incarnation before)
 {
@@ -43,6 +60,10 @@ static enum verdict choose_incarnation(const struct incarnation_request *request
     /* The record is older than what the process holds. */
     if (held > before.number) {
         return VERDICT_HELD;
+    }
+
+    if (shows_restart(request, before)) {
+        return VERDICT_NEW;
     }
 
     /* The same process registers again. A process without an instance id counts as the same. */
@@ -71,11 +92,6 @@ static uint64_t next_number(const struct incarnation_request *request)
         last = max_u64(request->held, last);
     }
     return max_u64(last + 1, (uint64_t)request->now_us);
-}
-
-static enum proto_silo_status asked_status(const struct incarnation_request *request)
-{
-    return request->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : request->status;
 }
 
 /* What operators set stays with the silo id: a new incarnation gets it back, and only operators lift it. If the silo

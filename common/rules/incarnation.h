@@ -33,6 +33,8 @@ struct incarnation_request {
     const char *held_store_id; /* the history in which the process got `held`; "": it did not say */
     bool held_by_another;      /* another silo of the tracker has the incarnation `held` */
     bool ends_held;            /* the process must not keep `held`, because that incarnation has lost its slots */
+    bool is_other_program;     /* its address, port or build differs from the record, or the version of a type does */
+    bool has_queued_drain;     /* a careful drain of the recorded incarnation waits for its turn */
     const char *store_id;      /* the tracker's history; "": it has no change yet */
     uint64_t last_number;      /* the highest incarnation that the tracker ever gave */
     int64_t now_us;            /* the tracker's wall clock */

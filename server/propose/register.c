@@ -15,6 +15,8 @@
 #include "base/check.h"
 #include "rules/address.h"
 #include "rules/agent.h"
+#include "rules/semver.h"
+#include "server/mirror/drains/drain.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
 #include "server/propose/homes/homes.h"
@@ -129,6 +131,50 @@ static struct incarnation recorded_incarnation(const struct mirror_silo *silo)
     return recorded;
 }
 
+/* Whether a type of both the request and the record has another version now. A type that only one of them has shows
+ * no restart, because a running silo may add and remove types. Both lists are sorted by type. */
+static bool has_other_version(const struct map *asked, const struct mirror_silo *before)
+{
+    qvt_slice rest = before->versions;
+    struct silo_view_version recorded;
+    size_t next = 0;
+    while (silo_view_next_version(&rest, &recorded)) {
+        while (next < asked->count && qvt_slice_compare(asked->entries[next].key, recorded.actor_type) < 0) {
+            next++;
+        }
+        if (next == asked->count || !qvt_slice_equal(asked->entries[next].key, recorded.actor_type)) {
+            continue;
+        }
+
+        struct semver_texts texts;
+        semver_texts(&texts, qvt_slice_text(asked->entries[next].version->version), qvt_slice_make(NULL, 0));
+        if (!qvt_slice_equal(texts.plain, recorded.plain)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A build id without a service is not stored, so it cannot differ. */
+static bool has_other_build(const Quark__Version__V1__SiloInfo *asked, const struct mirror_silo *before)
+{
+    const struct silo_build build = {qvt_slice_text(asked->service), qvt_slice_text(asked->build_id)};
+    return before->has_service ? !silo_builds_equal(build, silo_view_build(before)) : build.service.len > 0;
+}
+
+static bool is_other_program(const struct new_silo *next, const struct mirror_silo *before)
+{
+    const Quark__Version__V1__SiloInfo *asked = next->asked;
+    return !address_is_same(qvt_slice_text(asked->address), asked->port, before->address, before->port) ||
+           has_other_build(asked, before) || has_other_version(&next->versions, before);
+}
+
+static bool has_queued_drain(const struct batch *batch, const struct mirror_silo *silo)
+{
+    const struct mirror_drain drain = drain_view(batch_image(batch, RECORD_KIND_DRAIN, silo->id));
+    return drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
+}
+
 /* Sets next.incarnation, by the rules of rules/incarnation.h. Normally, the same process keeps its incarnation, a new
  * process gets a higher one, and a process whose silo another process has taken over is refused. */
 static qvt_status choose_incarnation(struct registration *registration, const struct draft *draft)
@@ -146,6 +192,10 @@ static qvt_status choose_incarnation(struct registration *registration, const st
     bool ends_held =
         held != NULL && (held->lapsed || homes_need_new_incarnation(&registration->homes, batch, is_unrecorded));
 
+    /* An instance id shows a restart by itself, so most registrations need no comparison with the record. */
+    const bool is_other =
+        before != NULL && registration->instance_id.len == 0 && is_other_program(&registration->next, before);
+
     const struct incarnation_request asked = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
@@ -155,6 +205,8 @@ static qvt_status choose_incarnation(struct registration *registration, const st
         .held_store_id = held == NULL ? "" : held->store_id,
         .held_by_another = is_held_by_another,
         .ends_held = ends_held,
+        .is_other_program = is_other,
+        .has_queued_drain = is_other && has_queued_drain(batch, before),
         .store_id = batch->head.revision == 0 ? "" : batch->head.store_id,
         .last_number = batch->last_incarnation,
         .now_us = draft->now_us,
