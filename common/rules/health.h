@@ -21,7 +21,7 @@ struct health health_make(double cpu_percent, double memory_percent, double late
 enum health_verdict { HEALTH_UNCHANGED, HEALTH_UNHEALTHY, HEALTH_RECOVERED };
 
 /* Judges the last health of a silo when it renews its lease. One bad score makes the silo unhealthy. It recovers
- * after some renewals in a row with a good score, which *fit counts. in_time: this renewal was not late. */
+ * after some renewals in a row with a good score, which *fit counts. in_time: the silo was not silent before this renewal. */
 enum health_verdict health_judge(const struct health *health, const struct cluster_limits *limits, bool in_time,
                                  uint32_t *fit);
 

@@ -19,7 +19,7 @@ struct cluster_limits {
     uint32_t lease_min_ms;
     uint32_t lease_max_ms;
     uint32_t suspect_missed;   /* the missed heartbeats that make a silo suspect: 1 or 2, as 3 end the lease */
-    uint32_t recover_renewals; /* the timely renewals that clear suspect and unhealthy */
+    uint32_t recover_renewals; /* the renewals in a row that clear suspect and unhealthy */
     uint32_t unhealthy_below;  /* the health score, 0 to 100 */
     uint32_t bulk_silos;       /* the silos in one change of expiry, suspicion or purge */
     uint32_t bulk_bytes;

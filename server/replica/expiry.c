@@ -11,8 +11,6 @@
 
 #include "base/minmax.h"
 #include "rules/agent.h"
-#include "server/mirror/rollouts/rollout_silos.h"
-#include "server/mirror/rollouts/service.h"
 #include "server/replica/bulk_command.h"
 #include "server/replica/replica_state.h"
 
@@ -143,32 +141,16 @@ static void act_on_verdict(struct replica *replica, enum lapse_verdict verdict, 
     case LAPSE_PAUSE: bulk_command_submit(bulk, COMMAND_PAUSE_EXPIRY); return;
     case LAPSE_RESUME: bulk_command_submit(bulk, COMMAND_RESUME_EXPIRY); return;
     case LAPSE_WAIT:
-    case LAPSE_HOLD: replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US); break;
+    case LAPSE_HOLD:
+    case LAPSE_ENDING: replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US); break;
     }
 
     bulk_command_free(bulk);
 }
 
-/* Whether the silo expires even during a pause. Actors that stop without a lease run nowhere until their silo is
- * DEAD. Also, a pause must not hide the crashes of a rollout's target, or the dead silos of other teams than the one
- * that caused it. */
-static bool cannot_wait(const struct replica *replica, const struct live_silo *live)
-{
-    const struct mirror *mirror = replica->mirror;
-    const struct mirror_silo *silo = replica_find_silo(replica, live);
-    uint8_t silent_team = replica->expiry_delay.silent_team;
-    return mirror_silo_homed(silo) == HOMED_STOP || (silent_team != 0 && live->team != silent_team) ||
-           (silo != NULL && mirror_counts(mirror)->expiry_paused && mirror_target_is_to_blame(mirror, silo));
-}
-
-static bool may_have_urgent(const struct replica *replica)
-{
-    return mirror_has_homes(replica->mirror) || mirror_has_type_states(replica->mirror) ||
-           mirror_has_services(replica->mirror) || replica->expiry_delay.silent_team != 0;
-}
-
-/* Expires the lapsed silos that cannot wait for the end of a pause. */
-static void expire_urgent(struct replica *replica, const uint64_t *incarnations, size_t count)
+/* Expires the lapsed silos that the verdict's delay does not protect. */
+static void expire_exceptions(struct replica *replica, enum lapse_verdict verdict, const uint64_t *incarnations,
+                              size_t count)
 {
     size_t most = replica->limits.bulk_silos;
     struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, most);
@@ -178,7 +160,7 @@ static void expire_urgent(struct replica *replica, const uint64_t *incarnations,
 
     for (size_t i = 0; i < count && bulk->count < most; i++) {
         const struct live_silo *live = replica_find_living(replica, incarnations[i]);
-        if (live != NULL && cannot_wait(replica, live) && !awaits_agent(replica, live)) {
+        if (live != NULL && replica_expires_despite_delay(replica, live, verdict) && !awaits_agent(replica, live)) {
             bulk_command_add(bulk, live, true);
         }
     }
@@ -222,8 +204,10 @@ static void judge_lapsed_leases(struct replica *replica, qvt_status status, cons
 
     enum lapse_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
     act_on_verdict(replica, verdict, bulk);
-    if ((verdict == LAPSE_WAIT || verdict == LAPSE_HOLD) && may_have_urgent(replica)) {
-        expire_urgent(replica, incarnations, count);
+
+    const bool is_delayed = verdict == LAPSE_WAIT || verdict == LAPSE_HOLD || verdict == LAPSE_ENDING;
+    if (is_delayed && replica_has_delay_exceptions(replica)) {
+        expire_exceptions(replica, verdict, incarnations, count);
     }
 }
 
@@ -269,8 +253,8 @@ static size_t lapsed_most(const struct replica *replica)
     if (judged > 0) {
         return min_size(judged, limits->bulk_silos);
     }
-    if (mirror_counts(replica->mirror)->expiry_paused && may_have_urgent(replica)) {
-        return replica->live_silos.table.count + limits->bulk_silos; /* expire_urgent needs all */
+    if (mirror_counts(replica->mirror)->expiry_paused && replica_has_delay_exceptions(replica)) {
+        return replica->live_silos.table.count + limits->bulk_silos; /* expire_exceptions needs all */
     }
 
     size_t above_percent = replica->live_silos.table.count * limits->preserve_percent / 100 + 1;

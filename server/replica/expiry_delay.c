@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/replica/commit.h"
 #include "server/replica/expiry.h"
 #include "server/replica/head_check.h"
@@ -33,7 +35,13 @@ enum lapse_verdict expiry_delay_decide(const struct cluster_limits *limits, cons
     /* A silo that is only late here may have lapsed at the replica that began the pause. */
     bool may_be_too_many = is_too_many(limits, counts->lapsed + counts->late, counts->expected);
     if (counts->paused) {
-        return may_be_too_many && counts->paused_us < limits->preserve_max_us ? LAPSE_HOLD : LAPSE_RESUME;
+        if (counts->paused_us >= limits->preserve_max_us) {
+            return LAPSE_RESUME;
+        }
+        if (may_be_too_many) {
+            return LAPSE_HOLD;
+        }
+        return counts->spared > 0 ? LAPSE_ENDING : LAPSE_RESUME;
     }
     if (is_too_many(limits, counts->lapsed, counts->expected)) {
         return LAPSE_PAUSE;
@@ -174,6 +182,7 @@ void replica_begin_pause(struct replica *replica)
     replica_forget_old_lapses(replica);
     delay->paused_wall_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     delay->paused_us = now_us;
+    delay->is_ending = false;
     delay->members = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
 
     size_t cursor = 0;
@@ -196,6 +205,8 @@ void replica_begin_pause(struct replica *replica)
 void replica_load_pause(struct replica *replica)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
+    delay->is_ending = false; /* the loaded silos are not spared yet */
+
     int64_t since_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     if (since_us != delay->paused_wall_us) {
         int64_t ago_us = store_wall_us(replica->store) - since_us;
@@ -210,22 +221,86 @@ static bool has_less_lease_left(const struct replica *replica, const struct live
     return live->assumed && store_lease_remaining_ms(replica->log, live->incarnation) < ms;
 }
 
+/* Whether a heartbeat of the silo is missing, as a pause sees it. A lease that the store has restarted is no sign of
+ * life. */
+static bool is_silent_in_pause(const struct replica *replica, const struct live_silo *live, int64_t now_us)
+{
+    return live_silo_is_late(live, now_us) || has_less_lease_left(replica, live, live->ttl_ms / 2) ||
+           has_new_lease(replica, live);
+}
+
 void replica_end_pause(struct replica *replica)
 {
     int64_t now_us = replica_now_us(replica);
     size_t cursor = 0;
     struct live_silo *live;
     forget_lapses(&replica->expiry_delay, INT64_MAX);
+    replica->expiry_delay.is_ending = false;
 
     while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
         if (live_silo_is_late(live, now_us)) {
             replica_refresh(replica, live);
         }
-        live->given_up = live_silo_is_late(live, now_us) || has_less_lease_left(replica, live, live->ttl_ms / 2) ||
-                         has_new_lease(replica, live);
+        live->given_up = is_silent_in_pause(replica, live, now_us);
+        live->spared_until_us = INT64_MIN;
     }
 
     replica_recheck_at(replica, now_us);
+}
+
+/* ---- which silos a delay protects ---- */
+
+/* Whether the silo expires even during a pause. Actors that stop without a lease run nowhere until their silo is
+ * DEAD. Also, a pause must not hide the crashes of a rollout's target, or the dead silos of other teams than the one
+ * that caused it. */
+static bool cannot_wait(const struct replica *replica, const struct live_silo *live)
+{
+    const struct mirror *mirror = replica->mirror;
+    const struct mirror_silo *silo = replica_find_silo(replica, live);
+    uint8_t silent_team = replica->expiry_delay.silent_team;
+    return mirror_silo_homed(silo) == HOMED_STOP || (silent_team != 0 && live->team != silent_team) ||
+           (silo != NULL && mirror_counts(mirror)->expiry_paused && mirror_target_is_to_blame(mirror, silo));
+}
+
+bool replica_has_delay_exceptions(const struct replica *replica)
+{
+    const struct expiry_delay *delay = &replica->expiry_delay;
+    return mirror_has_homes(replica->mirror) || mirror_has_type_states(replica->mirror) ||
+           mirror_has_services(replica->mirror) || delay->silent_team != 0 || delay->is_ending;
+}
+
+bool replica_expires_despite_delay(const struct replica *replica, const struct live_silo *live,
+                                   enum lapse_verdict verdict)
+{
+    const bool is_spared = live->spared_until_us > replica_now_us(replica);
+    return !is_spared && (verdict == LAPSE_ENDING || cannot_wait(replica, live));
+}
+
+/* Spares each silent silo that the pause protects now, for one of its lease times. Sets counts->spared.
+ *
+ * A pause that is ending spares silos anew only if too many have lapsed again. Late silos are not enough for that,
+ * because silos with slow heartbeats are late again and again. */
+static void spare_silent_silos(struct replica *replica, struct lapse_counts *counts)
+{
+    struct expiry_delay *delay = &replica->expiry_delay;
+    const int64_t now_us = replica_now_us(replica);
+    if (is_too_many(&replica->limits, counts->lapsed, counts->expected)) {
+        delay->is_ending = false;
+    }
+
+    size_t cursor = 0;
+    struct live_silo *live;
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        if (!is_silent_in_pause(replica, live, now_us)) {
+            continue;
+        }
+        if (!delay->is_ending && !cannot_wait(replica, live)) {
+            live->spared_until_us = now_us + (int64_t)live->ttl_ms * 1000;
+        }
+        if (live->spared_until_us > now_us) {
+            counts->spared++;
+        }
+    }
 }
 
 /* ---- counting ---- */
@@ -351,10 +426,16 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
     }
 
     struct lapse_counts counts = count_silos(replica, paused);
-    if (!paused) {
+    if (paused) {
+        spare_silent_silos(replica, &counts);
+    } else {
         count_unconfirmed_silos(replica, incarnations, count, &counts);
     }
+
     enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &counts);
+    if (verdict == LAPSE_ENDING) {
+        delay->is_ending = true;
+    }
 
     size_t expired = replica->limits.bulk_silos + strays;
     delay->judged = verdict == LAPSE_EXPIRE && count > expired ? count - expired : 0;

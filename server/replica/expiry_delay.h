@@ -6,6 +6,10 @@
  * The rule counts the silos that were alive when the window began, even if they have expired since. The window is
  * twice the default lease. A pause keeps the set of silos with which it began.
  *
+ * Silos return one after the other when the network is repaired. So the pause *spares* each silent silo: when the pause
+ * stops protecting the silo, the silo gets one more of its own lease times. An operator or the time limit ends the pause
+ * without that delay.
+ *
  * One team (SiloInfo.team) can let many silos lapse on purpose. So if there would be no pause without the team that has
  * most silent silos, only the silos of that team wait. */
 #ifndef QVT_SERVER_REPLICA_EXPIRY_DELAY_H
@@ -22,6 +26,7 @@ enum lapse_verdict {
     LAPSE_WAIT,   /* many more are late; nobody expires until they lapse or return, for one window at most */
     LAPSE_PAUSE,  /* begin a pause */
     LAPSE_HOLD,   /* the pause goes on */
+    LAPSE_ENDING, /* enough silos are back; the pause goes on only for those that it still spares */
     LAPSE_RESUME  /* the pause ends, and then the lapsed silos expire */
 };
 
@@ -30,7 +35,8 @@ struct lapse_counts {
     /* Expected silos that lapsed within the window, even if they have expired; in a pause: those that are lapsed
      * now. */
     uint32_t lapsed;
-    uint32_t late; /* expected silos that have not lapsed, but have missed a heartbeat */
+    uint32_t late;   /* expected silos that have not lapsed, but have missed a heartbeat */
+    uint32_t spared; /* in a pause: silent silos whose additional lease time is not over */
     bool paused;
     int64_t paused_us; /* how long the pause has lasted */
     int64_t waited_us; /* how long the verdict has been LAPSE_WAIT already */
@@ -48,6 +54,7 @@ struct expiry_delay {
     uint32_t members;       /* how many silos the pause waits for */
     int64_t paused_wall_us; /* the start of the pause as the log has it, which names the pause; 0: none */
     int64_t paused_us;      /* when it began */
+    bool is_ending;         /* enough silos have come back in this pause, so it spares nobody anew */
     uint8_t silent_team;    /* at the last count, only this team had too many silent silos; 0: no such team */
     int64_t waiting_us;     /* since when the verdict is LAPSE_WAIT; INT64_MAX: it is not */
 };
@@ -66,6 +73,14 @@ size_t replica_count_judged(const struct replica *replica);
 /* Decides what happens to the silos whose leases the store reports as lapsed. strays: how many leases have no silo. */
 enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
                                         size_t strays);
+
+/* Whether some silos may expire although the verdict delays expiry. If not, replica_expires_despite_delay is false for
+ * every silo. */
+bool replica_has_delay_exceptions(const struct replica *replica);
+
+/* Whether the lapsed silo expires although the verdict is LAPSE_WAIT, LAPSE_HOLD or LAPSE_ENDING. */
+bool replica_expires_despite_delay(const struct replica *replica, const struct live_silo *live,
+                                   enum lapse_verdict verdict);
 
 /* An expired silo counts as lapsed until its id registers again. */
 void replica_record_lapse(struct replica *replica, const struct live_silo *live);

@@ -172,9 +172,8 @@ static void renew_lease(struct pending_heartbeat *heartbeat)
         return;
     }
 
-    struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
     heartbeat->incarnation = silo->incarnation;
-    store_renew(replica->log, &lease, on_renew, heartbeat);
+    replica_renew_lease(replica, silo, on_renew, heartbeat);
 }
 
 static struct pending_heartbeat *new_pending_heartbeat(struct replica *replica,

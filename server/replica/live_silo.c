@@ -50,7 +50,13 @@ static void begin_live_silo(struct live_silos *live_silos, struct live_silo *liv
                             qvt_slice silo_id, uint32_t ttl_ms, int64_t now_us)
 {
     *live = (struct live_silo){
-        .incarnation = incarnation, .ttl_ms = ttl_ms, .late = live->late, .begun_us = now_us, .heard_us = now_us};
+        .incarnation = incarnation,
+        .ttl_ms = ttl_ms,
+        .late = live->late,
+        .begun_us = now_us,
+        .heard_us = now_us,
+        .spared_until_us = INT64_MIN,
+    };
     if (silo_id.len > 0) {
         memcpy(live->silo_id, silo_id.data, silo_id.len);
     }
@@ -161,7 +167,7 @@ static void arm_deadline(struct live_silos *live_silos, struct live_silo *live)
 void live_silo_record_heartbeat(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us)
 {
     live_silos->longest_ttl_ms = max_u32(live_silos->longest_ttl_ms, live->ttl_ms);
-    if (live_silo_is_late(live, now_us)) {
+    if (live_silo_is_silent(live_silos, live, now_us)) {
         live->in_time = 0;
     }
     live->in_time++;
@@ -173,15 +179,20 @@ void live_silo_record_heartbeat(struct live_silos *live_silos, struct live_silo 
     arm_deadline(live_silos, live);
 }
 
+/* Whether a renewal at heard_us is a later heartbeat than the last known one. For a heartbeat that came here, the
+ * store's time may differ a little from the replica's. */
+static bool is_later_heartbeat(const struct live_silo *live, int64_t heard_us)
+{
+    return heard_us - live->heard_us > quarter_intervals_us(live, 1);
+}
+
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us)
 {
     if (heard_us <= live->heard_us) {
         return;
     }
 
-    /* For a heartbeat that came here, the store's time may differ a little from the replica's. */
-    bool is_newer = heard_us - live->heard_us > quarter_intervals_us(live, 1);
-    if (is_newer) {
+    if (is_later_heartbeat(live, heard_us)) {
         live->heard_here = false;
         live->given_up = false;
     }
@@ -250,9 +261,15 @@ void replica_refresh(struct replica *replica, struct live_silo *live)
     }
 
     int64_t renewal_us;
-    if (read_last_renewal(replica, live, &renewal_us)) {
-        live_silo_learn(&replica->live_silos, live, renewal_us);
+    if (!read_last_renewal(replica, live, &renewal_us)) {
+        return;
     }
+
+    /* A heartbeat at another replica continues a row. It begins none, because the store may have restarted the lease. */
+    if (live->in_time > 0 && is_later_heartbeat(live, renewal_us)) {
+        live->in_time++;
+    }
+    live_silo_learn(&replica->live_silos, live, renewal_us);
 }
 
 /* Times of a shared store are converted to the replica's clock. A busy machine makes the result inexact. */
@@ -347,6 +364,17 @@ static void end_live_silo(struct replica *replica, const struct change *change, 
     live_silos_remove(&replica->live_silos, live);
 }
 
+/* Another replica may have changed the condition, after reports that are newer than the last one here. */
+static void follow_change_of_health(struct live_silo *live, bool is_unhealthy)
+{
+    if (is_unhealthy) {
+        live->fit = 0;
+    } else if (live->fit == 0) {
+        /* No good report came here. The next heartbeat without a report must not repeat a bad one. */
+        live->report.health.known = false;
+    }
+}
+
 void replica_on_silo(void *data, const struct change *change, const struct mirror_silo *before,
                      const struct mirror_silo *now)
 {
@@ -365,6 +393,9 @@ void replica_on_silo(void *data, const struct change *change, const struct mirro
     }
     live->ttl_ms = now->lease_ttl_ms;
     live->leaving = now->status == SILO_STATUS_SHUTTING_DOWN;
+    if (change->event == CHANGE_EVENT_SILO_HEALTH) {
+        follow_change_of_health(live, now->unhealthy);
+    }
 
     /* A registration counts as a heartbeat. */
     if (change->event == CHANGE_EVENT_SILO_REGISTERED && now->image == change->puts[0]) {
@@ -465,6 +496,20 @@ void replica_assume_heard(struct replica *replica)
     }
 }
 
+void replica_renew_lease(struct replica *replica, const struct mirror_silo *silo, store_on_renew on_renew, void *data)
+{
+    /* The renewal overwrites the time of the last heartbeat at another replica, which a recovering silo needs. */
+    if (silo->suspect || silo->unhealthy) {
+        struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
+        if (live != NULL) {
+            replica_refresh(replica, live);
+        }
+    }
+
+    const struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
+    store_renew(replica->log, &lease, on_renew, data);
+}
+
 static void on_renewed_again(void *data, qvt_status status, uint32_t remaining_ms)
 {
     (void)data;
@@ -475,7 +520,6 @@ static void on_renewed_again(void *data, qvt_status status, uint32_t remaining_m
 void replica_renew_registered(struct replica *replica, const struct mirror_silo *silo)
 {
     static const struct report nothing = {.health = {.known = false}};
-    struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
-    store_renew(replica->log, &lease, on_renewed_again, NULL);
+    replica_renew_lease(replica, silo, on_renewed_again, NULL);
     replica_record_heartbeat(replica, silo, &nothing);
 }

@@ -10,7 +10,10 @@
  *        3           15 s     lapsed (live_silo_end_us): expiry.c makes it DEAD, unless expiry is paused
  *
  * Other replicas hear silos too. A replica learns of that from what is left of the lease in the store
- * (live_silo_learn). For a time in which it could neither hear nor learn, it assumes that the silos were heard. */
+ * (live_silo_learn). For a time in which it could neither hear nor learn, it assumes that the silos were heard.
+ *
+ * A suspect or unhealthy silo recovers after some heartbeats in a row. Only a gap that would make the silo suspect ends
+ * the row, so each rhythm that keeps a silo offered also lets it recover. */
 #ifndef QVT_SERVER_REPLICA_LIVE_SILO_H
 #define QVT_SERVER_REPLICA_LIVE_SILO_H
 
@@ -19,6 +22,7 @@
 #include "rules/health.h"
 #include "base/deadlines.h"
 #include "server/store/incarnations.h"
+#include "server/store/store.h"
 
 /* What a silo last reported. It decides only whether the silo is unhealthy. */
 struct report {
@@ -38,14 +42,15 @@ struct wanted_condition {
 struct live_silo {
     uint64_t incarnation;
     uint32_t ttl_ms;
-    struct deadline late;  /* when it will be suspect unless it is heard; may be early */
-    int64_t heard_us;      /* monotonic: the last sign of life */
-    int64_t heard_wall_us; /* the same by the wall clock; 0: not heard in this process */
-    int64_t begun_us;      /* monotonic: when the lease was first granted; INT64_MIN: unknown, long ago */
+    struct deadline late;    /* when it will be suspect unless it is heard; may be early */
+    int64_t heard_us;        /* monotonic: the last sign of life */
+    int64_t heard_wall_us;   /* the same by the wall clock; 0: not heard in this process */
+    int64_t begun_us;        /* monotonic: when the lease was first granted; INT64_MIN: unknown, long ago */
+    int64_t spared_until_us; /* monotonic: a pause of expiry keeps it alive until then; INT64_MIN: it does not */
     struct wanted_condition conditions[CONDITION_COUNT];
     struct report report;
-    uint32_t in_time; /* how many heartbeats in a row came in time */
-    uint32_t fit;     /* how many of those had a good score */
+    uint32_t in_time; /* how many heartbeats in a row, at any replica, came before the silo was silent */
+    uint32_t fit;     /* how many of those came here in a row with a good score */
     uint8_t team;     /* as mirror_silo.team */
     bool leaving;     /* SHUTTING_DOWN: no longer expected */
     bool member;      /* one of the silos that the pause of expiry waits for */
@@ -124,6 +129,9 @@ QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
 
 /* Ends the lease of a silo whose cluster is deleted. A shared store has done that with the change already. */
 void replica_end_lease(struct replica *replica, const struct live_silo *live);
+
+/* Asks the store to renew the silo's lease. */
+void replica_renew_lease(struct replica *replica, const struct mirror_silo *silo, store_on_renew on_renew, void *data);
 
 /* Renews the lease of a silo that has registered again without a change, as a heartbeat does. */
 void replica_renew_registered(struct replica *replica, const struct mirror_silo *silo);

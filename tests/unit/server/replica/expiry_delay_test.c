@@ -131,10 +131,128 @@ static void the_pause_ends_when_enough_silos_send_heartbeats_again(void)
     run_for(&world, 10, 5, 60000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
 
-    run_for(&world, 10, 8, 20000);
+    run_for(&world, 10, 8, 15000);
+    EXPECT_EQUAL(dead(&world), 0);
+
+    run_for(&world, 10, 8, 5000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 2);
     EXPECT_EQUAL(world_counts(&world)->suspect, 0);
+    world_deinit(&world);
+}
+
+/* Twenty silos have lost the network for 35 s. All but the last two have been back for 5 s. */
+static void given_ending_pause(struct world *world, int64_t last_lease_ms)
+{
+    given_cluster(world, 19);
+    EXPECT_EQUAL(world_register(world, name(19), 1, last_lease_ms), QVT_OK);
+    run_for(world, 20, 20, 2 * WINDOW_MS);
+    run_for(world, 20, 0, 35000);
+    run_for(world, 20, 18, 5000);
+    CU_ASSERT_TRUE(world_counts(world)->expiry_paused);
+}
+
+static void the_last_silos_that_return_end_the_pause_and_none_expires(void)
+{
+    struct world world;
+    given_ending_pause(&world, 15000);
+    run_for(&world, 20, 18, 5000);
+    run_for(&world, 20, 20, 6000);
+    CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+
+    run_for(&world, 20, 20, WINDOW_MS);
+    EXPECT_EQUAL(dead(&world), 0);
+    world_deinit(&world);
+}
+
+/* The longer lease has not lapsed when the others return, but would lapse a few seconds later. */
+static void each_remaining_silo_gets_its_own_lease_time(void)
+{
+    struct world world;
+    given_ending_pause(&world, 45000);
+    run_for(&world, 20, 18, 20000);
+    EXPECT_EQUAL(world_silo(&world, name(18))->status, SILO_STATUS_DEAD);
+
+    run_for(&world, 20, 18, 20000);
+    EXPECT_EQUAL(world_silo(&world, name(19))->status, SILO_STATUS_ACTIVE);
+
+    run_for(&world, 20, 18, 10000);
+    EXPECT_EQUAL(world_silo(&world, name(19))->status, SILO_STATUS_DEAD);
+    CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+    world_deinit(&world);
+}
+
+static void a_silo_that_crashes_while_the_pause_ends_expires_with_its_lease(void)
+{
+    struct world world;
+    given_ending_pause(&world, 60000);
+    run_for(&world, 20, 18, 20000);
+    EXPECT_EQUAL(dead(&world), 1);
+
+    run_for(&world, 20, 17, 16000);
+    CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+    EXPECT_EQUAL(world_silo(&world, name(17))->status, SILO_STATUS_DEAD);
+    world_deinit(&world);
+}
+
+static void a_second_fault_gives_the_remaining_silos_their_time_again(void)
+{
+    struct world world;
+    given_ending_pause(&world, 15000);
+    run_for(&world, 20, 0, 35000);
+    run_for(&world, 20, 18, 15000);
+    EXPECT_EQUAL(dead(&world), 0);
+
+    run_for(&world, 20, 18, 10000);
+    EXPECT_EQUAL(dead(&world), 2);
+    world_deinit(&world);
+}
+
+static void a_tracker_that_starts_while_the_pause_ends_spares_the_remaining_silos(void)
+{
+    struct world world;
+    given_ending_pause(&world, 15000);
+    world_restart(&world);
+    run_for(&world, 20, 18, 10000);
+    EXPECT_EQUAL(dead(&world), 0);
+
+    run_for(&world, 20, 18, 15000);
+    EXPECT_EQUAL(dead(&world), 2);
+    world_deinit(&world);
+}
+
+/* Once most silos of the first team are back, the second team alone keeps the pause going. */
+static void the_last_silo_of_a_team_is_spared_when_only_another_team_is_still_silent(void)
+{
+    struct world world;
+    world_init(&world);
+    for (int i = 0; i < 20; i++) {
+        EXPECT_EQUAL(world_register_in_team(&world, name(i), 1, i < 10 ? "shop" : "billing"), QVT_OK);
+    }
+    run_for(&world, 20, 20, 2 * WINDOW_MS);
+    run_for(&world, 20, 0, 35000);
+
+    run_for(&world, 20, 9, 15000);
+    EXPECT_EQUAL(dead(&world), 0);
+
+    run_for(&world, 20, 9, 10000);
+    EXPECT_EQUAL(dead(&world), 1);
+    EXPECT_EQUAL(world_silo(&world, name(9))->status, SILO_STATUS_DEAD);
+    world_deinit(&world);
+}
+
+static void an_operator_ends_an_ending_pause_at_once(void)
+{
+    struct world world;
+    Quark__Version__V1__ResumeExpiryRequest request;
+    const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = &request};
+    quark__version__v1__resume_expiry_request__init(&request);
+    given_ending_pause(&world, 15000);
+
+    replica_submit(world.replica, &command, world_on_outcome, &world);
+    world_settle(&world);
+    run_for(&world, 20, 18, 500);
+    EXPECT_EQUAL(dead(&world), 2);
     world_deinit(&world);
 }
 
@@ -336,9 +454,9 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     EXPECT_EQUAL(world_counts(&world)->suspect, 1);
 
     EXPECT_EQUAL(world_register(&world, name(9), 2, 15000), QVT_OK);
-    run_for(&world, 10, 7, 1000);
+    run_for(&world, 10, 7, 17000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
-    EXPECT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(world_silo(&world, name(7))->status, SILO_STATUS_DEAD);
     world_deinit(&world);
 }
 
@@ -412,6 +530,8 @@ static void a_pause_needs_three_lapsed_silos_and_more_than_fifteen_percent(void)
         scene.paused = true;
         bool holds = rows[i].verdict == LAPSE_PAUSE;
         EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), holds ? LAPSE_HOLD : LAPSE_RESUME);
+        scene.spared = 1;
+        EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), holds ? LAPSE_HOLD : LAPSE_ENDING);
         scene.paused_us = limits.preserve_max_us;
         EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
     }
@@ -436,6 +556,13 @@ SUITE_MAIN("server/replica/expiry_delay",
            SUITE_CASE(silos_that_were_judged_together_expire_in_several_changes),
            SUITE_CASE(five_killed_silos_of_ten_pause_expiry_and_become_suspect),
            SUITE_CASE(the_pause_ends_when_enough_silos_send_heartbeats_again),
+           SUITE_CASE(the_last_silos_that_return_end_the_pause_and_none_expires),
+           SUITE_CASE(each_remaining_silo_gets_its_own_lease_time),
+           SUITE_CASE(a_silo_that_crashes_while_the_pause_ends_expires_with_its_lease),
+           SUITE_CASE(a_second_fault_gives_the_remaining_silos_their_time_again),
+           SUITE_CASE(a_tracker_that_starts_while_the_pause_ends_spares_the_remaining_silos),
+           SUITE_CASE(the_last_silo_of_a_team_is_spared_when_only_another_team_is_still_silent),
+           SUITE_CASE(an_operator_ends_an_ending_pause_at_once),
            SUITE_CASE(silos_without_a_heartbeat_since_the_start_are_not_offered_beside_others),
            SUITE_CASE(a_pause_that_an_operator_ends_does_not_begin_again),
            SUITE_CASE(lapsed_silos_expire_after_a_pause_of_ten_minutes),

@@ -1,12 +1,10 @@
 /* Leases, suspicion, health and expiry on virtual time. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
 #include "quark/version/v1/silo.pb-c.h"
-#include "common/credentials/caller.h"
 #include "rules/agent.h"
 #include "server/replica/replica_state.h"
 #include "tests/support/suite.h"
@@ -129,6 +127,42 @@ static void three_renewals_in_time_clear_suspect(void)
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_SUSPECT");
+    world_deinit(&world);
+}
+
+/* Heartbeats at two thirds of the lease make no silo suspect. */
+static void a_slow_rhythm_clears_suspect_and_unhealthy(void)
+{
+    struct world world;
+    world_init(&world);
+    (void)world_register(&world, "a", 1, 15000);
+    (void)world_beat(&world, "a", 100);
+    world_advance_ms(&world, 13000);
+
+    for (int i = 0; i < 3; i++) {
+        CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+        CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
+        EXPECT_EQUAL(world_beat(&world, "a", 10), QVT_OK);
+        world_advance_ms(&world, 10000);
+    }
+
+    CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
+    CU_ASSERT_FALSE(world_silo(&world, "a")->unhealthy);
+    world_deinit(&world);
+}
+
+static void a_silo_that_falls_silent_after_every_second_heartbeat_stays_suspect(void)
+{
+    struct world world;
+    world_init(&world);
+    (void)world_register(&world, "a", 1, 15000);
+
+    for (int i = 0; i < 10; i++) {
+        world_advance_ms(&world, i % 2 == 0 ? 11250 : 1000);
+        EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+    }
+
+    EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT");
     world_deinit(&world);
 }
 
@@ -409,30 +443,16 @@ static void the_record_says_since_when_a_silo_is_dead(void)
 static void a_superseding_silo_has_its_team_before_its_first_heartbeat(void)
 {
     struct world world;
-    struct caller *caller = calloc(1, sizeof *caller + sizeof(struct grant));
-    CU_ASSERT_PTR_NOT_NULL_FATAL(caller);
-    strcpy(caller->name, "shop");
-    caller->role = ROLE_SILO;
-    caller->grant_count = 1;
-    caller->grants[0] = (struct grant){.role = ROLE_SILO, .silos = "*", .types = "*"};
     world_init(&world);
 
     for (uint8_t instance = 1; instance <= 2; instance++) {
-        struct given_silo given;
-        given_silo(&given, "a");
-        given_instance(&given, instance);
-        struct command command = command_register(&given);
-        command.caller = caller;
-        replica_submit(world.replica, &command, world_on_outcome, &world);
-        world_settle(&world);
-        EXPECT_EQUAL_FATAL(world.status, QVT_OK);
+        EXPECT_EQUAL_FATAL(world_register_in_team(&world, "a", instance, "shop"), QVT_OK);
 
         const struct live_silo *live =
             live_silos_find(&world.replica->live_silos, world_silo(&world, "a")->incarnation);
         EXPECT_EQUAL(live->team, silo_view_team(qvt_slice_text("shop")));
     }
     world_deinit(&world);
-    free(caller);
 }
 
 SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_is_over_and_not_before),
@@ -441,6 +461,8 @@ SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_i
            SUITE_CASE(a_silo_that_misses_two_heartbeats_is_suspect),
            SUITE_CASE(one_missed_heartbeat_makes_a_silo_suspect_if_the_limit_is_one),
            SUITE_CASE(one_missed_heartbeat_is_tolerated_by_default), SUITE_CASE(three_renewals_in_time_clear_suspect),
+           SUITE_CASE(a_slow_rhythm_clears_suspect_and_unhealthy),
+           SUITE_CASE(a_silo_that_falls_silent_after_every_second_heartbeat_stays_suspect),
            SUITE_CASE(a_restart_is_no_renewal),
            SUITE_CASE(a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good_ones),
            SUITE_CASE(a_score_of_exactly_fifty_is_healthy), SUITE_CASE(one_change_expires_up_to_a_thousand_silos),

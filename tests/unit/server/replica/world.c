@@ -1,10 +1,12 @@
 #include "tests/unit/server/replica/world.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
+#include "common/credentials/caller.h"
 #include "tests/support/suite.h"
 
 #define WORLD_BEGIN_US INT64_C(1769731200000000)
@@ -128,6 +130,26 @@ qvt_status world_register(struct world *world, const char *silo_id, uint8_t inst
     }
     struct command command = command_register(&given);
     return run(world, &command);
+}
+
+qvt_status world_register_in_team(struct world *world, const char *silo_id, uint8_t instance, const char *team)
+{
+    struct caller *caller = calloc(1, sizeof *caller + sizeof(struct grant));
+    CU_ASSERT_PTR_NOT_NULL_FATAL(caller);
+    (void)snprintf(caller->name, sizeof caller->name, "%s", team);
+    caller->role = ROLE_SILO;
+    caller->grant_count = 1;
+    caller->grants[0] = (struct grant){.role = ROLE_SILO, .silos = "*", .types = "*"};
+
+    struct given_silo given;
+    given_silo(&given, silo_id);
+    given_instance(&given, instance);
+    struct command command = command_register(&given);
+    command.caller = caller;
+
+    const qvt_status status = run(world, &command);
+    free(caller);
+    return status;
 }
 
 static qvt_status update(struct world *world, const char *silo_id, Quark__Version__V1__SiloInfo *silo)

@@ -38,6 +38,10 @@ void world_settle(struct world *world);
 void world_advance_ms(struct world *world, int64_t delta_ms);
 
 qvt_status world_register(struct world *world, const char *silo_id, uint8_t instance, int64_t lease_ms);
+
+/* Registers with a credential of limited rights, whose name is the silo's team. The lease has the default time. */
+qvt_status world_register_in_team(struct world *world, const char *silo_id, uint8_t instance, const char *team);
+
 qvt_status world_update_status(struct world *world, const char *silo_id, int status);
 qvt_status world_cordon(struct world *world, const char *silo_id);
 qvt_status world_uncordon(struct world *world, const char *silo_id);
