@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,30 @@ bool descriptors_are_one_file(int one, int other)
     struct stat first, second;
     return fstat(one, &first) == 0 && fstat(other, &second) == 0 && first.st_dev == second.st_dev &&
            first.st_ino == second.st_ino;
+}
+
+/* Both ends of a pipe report its content with FIONREAD. For a socket, TIOCOUTQ is the same request as SIOCOUTQ. */
+int descriptors_unread(int fd)
+{
+    struct stat file;
+    int unread = 0;
+    if (fstat(fd, &file) != 0 || ioctl(fd, S_ISFIFO(file.st_mode) ? FIONREAD : TIOCOUTQ, &unread) != 0) {
+        return 0;
+    }
+    return unread;
+}
+
+void descriptors_reserve_stderr(void)
+{
+    if (fcntl(STDERR_FILENO, F_GETFD) >= 0) {
+        return;
+    }
+
+    const int fd = open_placeholder();
+    if (fd >= 0 && fd != STDERR_FILENO) {
+        (void)dup2(fd, STDERR_FILENO);
+        (void)close(fd);
+    }
 }
 
 qvt_status descriptors_prepare(void)

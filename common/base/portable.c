@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <malloc.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <unistd.h>
 
 enum { SECOND_NS = 1000000000 };
 
@@ -58,6 +60,16 @@ ssize_t portable_write_without_waiting(int fd, const struct iovec *parts, int co
     (void)count;
     errno = EOPNOTSUPP;
     return -1;
+#endif
+}
+
+/* glibc keeps its standard streams in memory after fclose. musl's fileno would wait for a thread that prints. */
+int portable_stderr_descriptor(void)
+{
+#ifdef __GLIBC__
+    return fileno(stderr);
+#else
+    return STDERR_FILENO;
 #endif
 }
 

@@ -23,6 +23,10 @@ bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until);
  * library, the kernel or the kind of file does not offer that. */
 ssize_t portable_write_without_waiting(int fd, const struct iovec *parts, int count);
 
+/* The descriptor of the stream stderr. -1: the program has closed that stream, so descriptor 2 may be another file by
+ * now. musl does not record the close, so there the result is always 2. Never waits for the lock of the stream. */
+int portable_stderr_descriptor(void);
+
 /* Gives the free memory of the heap back to the system. Does nothing with musl, whose free() does that. */
 void portable_heap_trim(void);
 

@@ -6,8 +6,11 @@
  * terminals, named pipes, and all pipes before Linux 6.4. If that wait times out, no caller waits again until the
  * queue is empty.
  *
- * If stderr fails, for example because its reader has ended, the line is lost. If the system refuses a thread, the
- * caller writes the queue itself. A forked child begins with an empty queue, because its parent writes those lines. */
+ * Each write asks anew for the descriptor of stderr, because the program may close or reopen that stream at any time.
+ *
+ * If stderr is closed or fails, for example because its reader has ended, the line is lost. If the system refuses a
+ * thread, the caller writes the queue itself. A forked child begins with an empty queue, because its parent writes
+ * those lines. */
 #include "base/stderr_queue.h"
 
 #include <errno.h>
@@ -18,6 +21,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/descriptors.h"
 #include "base/list.h"
 #include "base/portable.h"
 #include "base/thread.h"
@@ -25,8 +29,9 @@
 enum {
     WAIT_FOR_READER_US = 20000,  /* stderr is full, but its reader may only be late */
     WAIT_FOR_WRITER_US = 200000, /* stderr has room, so the writer thread only needs a processor */
-    FLUSH_PATIENCE_US = 2000000,
-    LINE_PARTS = 3 /* the prefix, the text and the line end */
+    FLUSH_CHECK_EVERY_US = 100000,
+    FLUSH_IDLE_CHECKS_MAX = 20, /* 2 s without progress */
+    LINE_PARTS = 3              /* the prefix, the text and the line end */
 };
 
 struct queued_line {
@@ -82,8 +87,8 @@ static void unlock_queue(int cancel_state)
 /* Waits at most timeout_ms, or without a limit if that is -1. */
 static bool stderr_has_room(int timeout_ms)
 {
-    struct pollfd file = {.fd = STDERR_FILENO, .events = POLLOUT};
-    return poll(&file, 1, timeout_ms) == 1;
+    struct pollfd file = {.fd = portable_stderr_descriptor(), .events = POLLOUT};
+    return file.fd >= 0 && poll(&file, 1, timeout_ms) == 1;
 }
 
 /* ---- the writer ---- */
@@ -92,7 +97,8 @@ static bool stderr_has_room(int timeout_ms)
 static void write_blocking(struct queued_line *line)
 {
     while (line->written < line->len) {
-        const ssize_t len = write(STDERR_FILENO, line->text + line->written, line->len - line->written);
+        const int fd = portable_stderr_descriptor();
+        const ssize_t len = write(fd, line->text + line->written, line->len - line->written);
         if (len > 0) {
             line->written += (size_t)len;
         } else if (len < 0 && (errno == EAGAIN || errno == EINTR)) {
@@ -172,10 +178,10 @@ static size_t write_at_once(const struct iovec parts[LINE_PARTS])
 {
     struct stat file;
     ssize_t len;
-    if (fstat(STDERR_FILENO, &file) == 0 && S_ISREG(file.st_mode)) {
-        len = writev(STDERR_FILENO, parts, LINE_PARTS);
+    if (fstat(portable_stderr_descriptor(), &file) == 0 && S_ISREG(file.st_mode)) {
+        len = writev(portable_stderr_descriptor(), parts, LINE_PARTS);
     } else {
-        len = portable_write_without_waiting(STDERR_FILENO, parts, LINE_PARTS);
+        len = portable_write_without_waiting(portable_stderr_descriptor(), parts, LINE_PARTS);
     }
     return len > 0 ? (size_t)len : 0;
 }
@@ -246,6 +252,10 @@ static struct iovec part_of(qvt_slice bytes)
 
 void stderr_queue_write(const struct log *log, const char *prefix, qvt_slice text)
 {
+    if (portable_stderr_descriptor() < 0) {
+        return;
+    }
+
     const struct iovec parts[] = {part_of(qvt_slice_text(prefix)), part_of(text), part_of(qvt_slice_text("\n"))};
 
     const int cancel_state = lock_queue();
@@ -259,13 +269,24 @@ void stderr_queue_sink(void *data, enum log_level level, qvt_slice line)
     stderr_queue_write(data, "", line);
 }
 
+/* Waits a moment, and returns whether stderr has taken a line, or its reader has read something. The first alone would
+ * miss a slow reader: the kernel lets the writer go on only when a page of a pipe is free, or 3/4 of a Unix socket. */
+static bool await_progress(void)
+{
+    const uint64_t finished = queue.finished;
+    const int unread = descriptors_unread(portable_stderr_descriptor());
+    const struct timespec until = thread_deadline(FLUSH_CHECK_EVERY_US);
+
+    (void)pthread_cond_timedwait(&queue.progress, &queue.lock, &until);
+    return queue.finished > finished || descriptors_unread(portable_stderr_descriptor()) < unread;
+}
+
 void stderr_queue_flush(void)
 {
     const int cancel_state = lock_queue();
-    bool has_progress = true;
-    while (queue.has_writer && has_progress) {
-        const struct timespec until = thread_deadline(FLUSH_PATIENCE_US);
-        has_progress = pthread_cond_timedwait(&queue.progress, &queue.lock, &until) == 0;
+    int idle_checks = 0;
+    while (queue.has_writer && idle_checks < FLUSH_IDLE_CHECKS_MAX) {
+        idle_checks = await_progress() ? 0 : idle_checks + 1;
     }
     unlock_queue(cancel_state);
 }

@@ -2,7 +2,9 @@
  *
  * If stderr has no room, the lines wait in a queue of STDERR_QUEUE_BYTES_MAX. Further lines are dropped and counted.
  * The flags of stderr stay as they are, because other programs may share it. A write to a regular file still blocks
- * while its disk hangs. Any thread may call these functions. They are no cancellation points. */
+ * while its disk hangs. After fclose(stderr), lines are dropped without a count (portable_stderr_descriptor).
+ *
+ * Any thread may call these functions. They are no cancellation points. */
 #ifndef QVT_BASE_STDERR_QUEUE_H
 #define QVT_BASE_STDERR_QUEUE_H
 
@@ -19,8 +21,8 @@ void stderr_queue_write(const struct log *log, const char *prefix, qvt_slice tex
 /* A sink for a log whose data is that log itself. */
 void stderr_queue_sink(void *data, enum log_level level, qvt_slice line);
 
-/* Waits until the queue is empty, but gives up if stderr takes no line for 2 s. exit() calls this function by itself.
- * Call it before _exit() and abort(). */
+/* Waits until the queue is empty, but gives up if the reader of stderr makes no progress for 2 s. exit() calls this
+ * function by itself. Call it before _exit() and abort(). */
 void stderr_queue_flush(void);
 
 #endif

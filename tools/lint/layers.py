@@ -144,9 +144,9 @@ LIBC = set(
     """assert complex ctype errno fenv float inttypes iso646 limits locale math setjmp signal stdalign stdarg stdatomic
     stdbool stddef stdint stdio stdlib stdnoreturn string strings tgmath threads time uchar wchar wctype
     arpa/inet dirent dlfcn endian fcntl getopt grp ifaddrs libgen malloc net/if netdb netinet/in netinet/tcp poll pthread pwd
-    sched semaphore sys/epoll sys/eventfd sys/file sys/mman sys/random sys/resource sys/select sys/socket sys/stat
-    sys/statvfs sys/syscall sys/time sys/timerfd sys/types sys/uio sys/un sys/utsname sys/wait syslog termios unistd
-    linux/limits cstddef cstdint cstring""".split()
+    sched semaphore sys/epoll sys/eventfd sys/file sys/ioctl sys/mman sys/random sys/resource sys/select sys/socket
+    sys/stat sys/statvfs sys/syscall sys/time sys/timerfd sys/types sys/uio sys/un sys/utsname sys/wait syslog termios
+    unistd linux/limits cstddef cstdint cstring""".split()
 )
 
 INCLUDE_ROOTS = ["", "common", "common/base/include", "common/rpc/include", "client/include"]

@@ -3,6 +3,7 @@
 #include "base/stderr_queue.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,9 +160,40 @@ static void log_some_lines(void)
 
 static void exit_gives_up_if_nobody_reads(void)
 {
-    const struct child child = start_child(KIND_PIPE, log_some_lines);
-    EXPECT_EQUAL(await_end(&child), 0);
-    close_child(&child);
+    static const enum kind kinds[] = {KIND_PIPE, KIND_SOCKET};
+    FOR_EACH_ROW(i, kinds) {
+        const struct child child = start_child(kinds[i], log_some_lines);
+        EXPECT_EQUAL(await_end(&child), 0);
+        close_child(&child);
+    }
+}
+
+/* For 3 s, the reader takes so little that the kernel does not let the writer go on. */
+static void exit_waits_for_a_slow_reader(void)
+{
+    enum { SLOW_READS = 12, PAUSE_MS = 250 };
+    static const struct {
+        enum kind kind;
+        size_t piece_bytes;
+    } rows[] = {{KIND_PIPE, LINE_BYTES / 4}, {KIND_SOCKET, LINE_BYTES}};
+
+    FOR_EACH_ROW(i, rows) {
+        const struct child child = start_child(rows[i].kind, log_some_lines);
+        (void)close(child.stderr_copy);
+        await_progress();
+
+        char piece[LINE_BYTES];
+        ssize_t len, received = 0;
+        for (int reads = 0; (len = read(fileno(child.lines), piece, rows[i].piece_bytes)) > 0; reads++) {
+            received += len;
+            (void)poll(NULL, 0, reads < SLOW_READS ? PAUSE_MS : 0);
+        }
+
+        EXPECT_EQUAL(received, SOME_LINES * LINE_BYTES);
+        EXPECT_EQUAL(await_end(&child), 0);
+        (void)fclose(child.lines);
+        (void)close(progress[0]);
+    }
 }
 
 static void log_and_fail_an_assertion(void)
@@ -243,7 +275,77 @@ static void failing_stderr_holds_nobody_up(void)
     close_child(&child);
 }
 
+/* ---- a program that closes or replaces stderr ---- */
+
+/* Logs a line, and ends the child. The exit code is 0 if descriptor 2 is then a file of this size. */
+static void log_and_expect_size(off_t size)
+{
+    stderr_queue_write(&LOG, "", qvt_slice_text("line"));
+    stderr_queue_flush();
+    _exit(lseek(STDERR_FILENO, 0, SEEK_END) == size ? 0 : 1);
+}
+
+static void close_stream_and_open_a_file(void)
+{
+    const int data = fileno(tmpfile());
+    (void)fclose(stderr);
+    (void)dup2(data, STDERR_FILENO);
+}
+
+static void log_after_fclose(void)
+{
+    close_stream_and_open_a_file();
+    log_and_expect_size(0);
+}
+
+static void log_after_freopen(void)
+{
+    char path[32];
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(tmpfile()));
+    (void)!freopen(path, "w", stderr);
+    log_and_expect_size(sizeof "line");
+}
+
+static void log_after_dup2(void)
+{
+    (void)dup2(fileno(tmpfile()), STDERR_FILENO);
+    log_and_expect_size(sizeof "line");
+}
+
+static void lines_follow_stderr_but_not_into_the_next_file_after_fclose(void)
+{
+    static void (*const programs[])(void) = {log_after_fclose, log_after_freopen, log_after_dup2};
+    FOR_EACH_ROW(i, programs) {
+        const struct child child = start_child(KIND_PIPE, programs[i]);
+        EXPECT_EQUAL(await_end(&child), 0);
+        close_child(&child);
+    }
+}
+
+static void fclose_while_lines_wait(void)
+{
+    log_some_lines();
+    close_stream_and_open_a_file();
+    (void)!write(progress[1], "", 1);
+    log_and_expect_size(0);
+}
+
+static void waiting_lines_do_not_go_into_the_next_file(void)
+{
+    const struct child child = start_child(KIND_PIPE, fclose_while_lines_wait);
+    await_progress();
+    await_progress();
+
+    /* The room lets the writer go on. */
+    char lines[16 * LINE_BYTES];
+    EXPECT_EQUAL(fread(lines, sizeof lines, 1, child.lines), 1);
+    EXPECT_EQUAL(await_end(&child), 0);
+    close_child(&child);
+}
+
 SUITE_MAIN("base/stderr_queue", SUITE_CASE(each_line_arrives_in_order_or_is_counted),
-           SUITE_CASE(exit_gives_up_if_nobody_reads), SUITE_CASE(assertion_writes_the_queue_and_its_own_line),
-           SUITE_CASE(forked_child_begins_with_an_empty_queue), SUITE_CASE(last_line_survives_a_crash),
-           SUITE_CASE(failing_stderr_holds_nobody_up))
+           SUITE_CASE(exit_gives_up_if_nobody_reads), SUITE_CASE(exit_waits_for_a_slow_reader),
+           SUITE_CASE(assertion_writes_the_queue_and_its_own_line), SUITE_CASE(forked_child_begins_with_an_empty_queue),
+           SUITE_CASE(last_line_survives_a_crash), SUITE_CASE(failing_stderr_holds_nobody_up),
+           SUITE_CASE(lines_follow_stderr_but_not_into_the_next_file_after_fclose),
+           SUITE_CASE(waiting_lines_do_not_go_into_the_next_file))
