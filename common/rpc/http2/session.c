@@ -15,7 +15,11 @@
 #include "rpc/http2/pool.h"
 #include "rpc/http2/session_private.h"
 
-enum { STOP_WHY_MAX = 64 };
+/* nghttp2 has this function since 1.67. The symbol is weak, because the program may run with another version of the
+ * library than it was built with. It is NULL if the library lacks it. */
+__attribute__((weak)) void nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_t burst, uint64_t rate);
+
+enum { STOP_WHY_MAX = 64, SERVER_GLITCHES_AT_ONCE = 100000, SERVER_GLITCHES_A_SECOND = 10000 };
 
 void http2_session_notify_output(struct http2_session *session)
 {
@@ -44,6 +48,24 @@ static int make_ng_with(struct http2_session *session, const nghttp2_session_cal
     return result;
 }
 
+/* nghttp2 ends a connection after too many odd frames, which it calls glitches. Some versions count each frame for a
+ * closed stream, and allow only 33 a second. But such frames are ordinary: a client gets them if answers come after
+ * their deadline, and a server gets them if it ends calls before their requests are whole.
+ *
+ * A client has chosen its peer, and needs no limit. A server keeps one, besides its own limits for noise. */
+static void raise_glitch_limit(nghttp2_option *option, enum http2_role role)
+{
+    if (nghttp2_option_set_glitch_rate_limit == NULL) {
+        return;
+    }
+
+    if (role == HTTP2_SERVER) {
+        nghttp2_option_set_glitch_rate_limit(option, SERVER_GLITCHES_AT_ONCE, SERVER_GLITCHES_A_SECOND);
+    } else {
+        nghttp2_option_set_glitch_rate_limit(option, UINT64_MAX, UINT64_MAX);
+    }
+}
+
 static int make_ng(struct http2_session *session)
 {
     nghttp2_session_callbacks *callbacks = NULL;
@@ -63,6 +85,7 @@ static int make_ng(struct http2_session *session)
             /* nghttp2's own limit is 33 a second: clients whose deadlines pass reach that. */
             nghttp2_option_set_stream_reset_rate_limit(option, UINT64_C(4) * resets, resets);
         }
+        raise_glitch_limit(option, session->role);
 
         result = make_ng_with(session, callbacks, option);
     }
