@@ -5,6 +5,7 @@
 #ifndef QVT_BASE_STOP_SIGNAL_H
 #define QVT_BASE_STOP_SIGNAL_H
 
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,6 +36,19 @@ static inline bool stop_signal_counts(struct stop_signal *stop, int64_t now_us)
 static inline void stop_signal_forget(struct stop_signal *stop)
 {
     atomic_store(&stop->repeats_until_us, 0);
+}
+
+/* Blocks SIGTERM, SIGINT and SIGHUP in the calling thread for good. A program calls this before it closes libuv's signal
+ * handles. That restores the default action, so a repeat would kill the process while it writes its last lines. All
+ * other threads must block these signals from their start (base/thread.h). */
+static inline void stop_signal_block_until_exit(void)
+{
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGTERM);
+    sigaddset(&blocked, SIGINT);
+    sigaddset(&blocked, SIGHUP);
+    (void)pthread_sigmask(SIG_BLOCK, &blocked, NULL);
 }
 
 #endif

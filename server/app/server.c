@@ -58,6 +58,7 @@ struct server {
     struct certificate_watch certificate;
     struct file_watch auth_files;
     struct file_watch tls_files;
+    struct systemd_notifier notifier;
     struct start_wait start_wait;
     struct store *store;
     struct store_disk logged_disk; /* while the store closes */
@@ -160,8 +161,8 @@ static void on_loaded(void *data, const qvt_error *error)
     server->ready = true;
     update_health(server);
 
-    systemd_notify("READY=1", "serving gRPC on %s and HTTP on %s", qvt_rpc_server_address(server->grpc),
-                   gateway_address(server->gateway));
+    systemd_notify(&server->notifier, SYSTEMD_READY, "serving gRPC on %s and HTTP on %s",
+                   qvt_rpc_server_address(server->grpc), gateway_address(server->gateway));
     print_ready(server);
     log_write(server->log, LOG_INFO, "ready", log_text("grpc", qvt_rpc_server_address(server->grpc)),
               log_text("http", gateway_address(server->gateway)));
@@ -172,14 +173,7 @@ static void on_loaded(void *data, const qvt_error *error)
 static void on_store_closed(void *data)
 {
     struct server *server = data;
-    sigset_t blocked;
-    sigemptyset(&blocked);
-    for (size_t i = 0; i < SIGNALS; i++) {
-        sigaddset(&blocked, SIGNAL_NUMBERS[i]);
-    }
-    /* Without a handle a signal has its default action again, and a second SIGTERM would kill the process at its
-     * end. */
-    (void)pthread_sigmask(SIG_BLOCK, &blocked, NULL);
+    stop_signal_block_until_exit();
 
     for (size_t i = 0; i < SIGNALS; i++) {
         uv_close((uv_handle_t *)&server->signals[i], NULL);
@@ -247,7 +241,7 @@ static void drain(struct server *server, uint32_t grace_ms)
     }
 
     server->draining = server->leaving = true;
-    systemd_notify("STOPPING=1", "letting open calls end");
+    systemd_notify(&server->notifier, SYSTEMD_STOPPING, "letting open calls end");
     server->drain_until_ms = uv_now(&server->loop) + grace_ms;
 
     if (server->gateway != NULL) {
@@ -313,7 +307,8 @@ static void begin_lame_duck(struct server *server)
     log_write(server->log, LOG_INFO, "leaving", log_int("signal", server->signal),
               log_uint("lame_duck_ms", server->settings->lame_duck_ms),
               log_uint("silos_with_homes", server->holder_wait.living));
-    systemd_notify("STOPPING=1", "serving on while load balancers turn to others and silos leave");
+    systemd_notify(&server->notifier, SYSTEMD_STOPPING,
+                   "serving on while load balancers turn to others and silos leave");
 
     server->leaving = true;
     gateway_leave(server->gateway);
@@ -530,7 +525,7 @@ static void serve(struct server *server)
     }
 
     driver_start(&server->driver, server->api);
-    systemd_notify("", "loading records");
+    systemd_notify(&server->notifier, SYSTEMD_STARTING, "loading records");
 }
 
 /* Turns each failure but NO_MEMORY into INVALID_ARGUMENT, because a setting is wrong, or a file that it names. */
@@ -574,11 +569,10 @@ static qvt_status run(struct server *server, qvt_error *error)
     QVT_TRY(
         blame_settings(security_start_authorizer(&server->authorizer, server->settings, server->log, error), error));
 
-    start_wait_begin(&server->start_wait, server->log, server->settings->start_wait_ms);
+    start_wait_begin(&server->start_wait, server->log, &server->notifier, server->settings->start_wait_ms);
     qvt_status status = open_store_when_free(server, error);
     if (status != QVT_OK || server->store == NULL) {
-        start_wait_end(&server->start_wait);
-        return status;
+        return status; /* stop signals stay blocked, so that a repeat cannot kill the process at its end */
     }
 
     qvt_error_clear(error);
@@ -619,7 +613,11 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot make an event loop");
     }
 
+    systemd_notifier_init(&server.notifier, &server.loop);
     qvt_status status = run(&server, error);
+    systemd_notifier_close(&server.notifier);
+    uv_run(&server.loop, UV_RUN_DEFAULT);
+
     authorizer_free(server.authorizer);
     qvt_rpc_tls_unref(server.tls);
     QVT_ASSERT(uv_loop_close(&server.loop) == 0);

@@ -7,7 +7,6 @@
 
 #include "base/clock.h"
 #include "server/app/listening.h"
-#include "server/app/systemd.h"
 
 enum { PAUSE_NS = 50 * 1000 * 1000 };
 
@@ -18,11 +17,13 @@ static void list_stop_signals(sigset_t *out)
     sigaddset(out, SIGINT);
 }
 
-void start_wait_begin(struct start_wait *start_wait, const struct log *log, uint32_t time_ms)
+void start_wait_begin(struct start_wait *start_wait, const struct log *log, struct systemd_notifier *notifier,
+                      uint32_t time_ms)
 {
     sigset_t signals;
     *start_wait = (struct start_wait){
         .log = log,
+        .notifier = notifier,
         .until_us = clock_monotonic_us(clock_system()) + (int64_t)time_ms * 1000,
         .time_ms = time_ms,
     };
@@ -46,9 +47,10 @@ bool start_wait_sleep(struct start_wait *start_wait, const char *why)
     if (!start_wait->is_logged) {
         log_write(start_wait->log, LOG_WARN, "waiting to start", log_text("why", why),
                   log_uint("at_most_ms", start_wait->time_ms));
-        systemd_notify("", "waiting to start: %s", why);
+        systemd_notify(start_wait->notifier, SYSTEMD_STARTING, "waiting to start: %s", why);
         start_wait->is_logged = true;
     }
+    systemd_send_unsent(start_wait->notifier);
 
     list_stop_signals(&signals);
     start_wait->stopped = sigtimedwait(&signals, NULL, &pause) > 0;

@@ -8,9 +8,11 @@
 #include <stdint.h>
 
 #include "base/log.h"
+#include "server/app/systemd.h"
 
 struct start_wait {
     const struct log *log;
+    struct systemd_notifier *notifier;
     int64_t until_us; /* clock_system, monotonic */
     uint32_t time_ms;
     bool is_logged; /* the log says what the process waits for now */
@@ -20,7 +22,8 @@ struct start_wait {
 
 /* All waits from now on may take time_ms together. SIGTERM and SIGINT are blocked in this thread until
  * start_wait_end, so that none is lost: the first process of a container ignores a signal that has no handler. */
-void start_wait_begin(struct start_wait *start_wait, const struct log *log, uint32_t time_ms);
+void start_wait_begin(struct start_wait *start_wait, const struct log *log, struct systemd_notifier *notifier,
+                      uint32_t time_ms);
 
 void start_wait_end(const struct start_wait *start_wait);
 

@@ -1,7 +1,6 @@
-#include "base/stderr_queue.h"
-#include "base/utf8.h"
 #include "server/app/systemd.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +11,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { STATUS_MAX = 512, STATE_MAX = 32 };
+#include "base/descriptors.h"
+#include "base/stderr_queue.h"
+#include "base/utf8.h"
+
+enum { STATUS_MAX = SYSTEMD_MESSAGE_MAX - sizeof "STOPPING=1\nSTATUS=", RETRY_MS = 50 };
 
 /* A name that begins with "@" is one of the abstract socket namespace (unix(7)), which has no file: its first byte is
  * NUL. Returns the length of the address; 0: the text names no such socket. */
@@ -31,27 +34,68 @@ static socklen_t make_address(struct sockaddr_un *out, const char *name)
     return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len);
 }
 
-static void send_state(const struct sockaddr_un *address, socklen_t address_len, const char *state)
+static bool is_temporary(int failure)
 {
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd >= 0) {
-        (void)sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)address, address_len);
-        close(fd);
+    return failure == EAGAIN || failure == ENOBUFS || failure == ENOMEM || descriptors_are_out(failure);
+}
+
+/* Returns false if the message is not sent, and a later attempt may succeed. */
+static bool send_or_drop(const char *message)
+{
+    const char *name = getenv("NOTIFY_SOCKET");
+    struct sockaddr_un address;
+    const socklen_t address_len = name == NULL ? 0 : make_address(&address, name);
+    if (address_len == 0) {
+        return true;
+    }
+
+    const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0) {
+        return !is_temporary(errno);
+    }
+
+    const ssize_t sent =
+        sendto(fd, message, strlen(message), MSG_NOSIGNAL, (const struct sockaddr *)&address, address_len);
+    const bool is_done = sent >= 0 || !is_temporary(errno);
+    close(fd);
+    return is_done;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    systemd_send_unsent(timer->data);
+}
+
+void systemd_send_unsent(struct systemd_notifier *notifier)
+{
+    for (size_t state = 0; state < SYSTEMD_STATE_COUNT; state++) {
+        char *message = notifier->unsent[state];
+        if (message[0] != '\0' && !send_or_drop(message)) {
+            uv_timer_start(&notifier->timer, on_timer, RETRY_MS, 0);
+            return;
+        }
+        message[0] = '\0';
     }
 }
 
-void systemd_notify(const char *state, const char *status_format, ...)
+void systemd_notifier_init(struct systemd_notifier *notifier, uv_loop_t *loop)
 {
-    const char *name = getenv("NOTIFY_SOCKET");
-    if (name == NULL) {
-        return;
-    }
+    *notifier = (struct systemd_notifier){0};
+    uv_timer_init(loop, &notifier->timer);
+    notifier->timer.data = notifier;
+    uv_unref((uv_handle_t *)&notifier->timer); /* a manager that hangs must not delay the exit */
+}
 
-    struct sockaddr_un address;
-    socklen_t address_len = make_address(&address, name);
-    if (address_len == 0) {
-        return;
-    }
+void systemd_notifier_close(struct systemd_notifier *notifier)
+{
+    systemd_send_unsent(notifier);
+    uv_close((uv_handle_t *)&notifier->timer, NULL);
+}
+
+void systemd_notify(struct systemd_notifier *notifier, enum systemd_state state, const char *status_format, ...)
+{
+    static const char *const STATE_LINES[SYSTEMD_STATE_COUNT] = {
+        [SYSTEMD_STARTING] = "", [SYSTEMD_READY] = "READY=1\n", [SYSTEMD_STOPPING] = "STOPPING=1\n"};
 
     char status[STATUS_MAX] = "";
     va_list arguments;
@@ -59,9 +103,8 @@ void systemd_notify(const char *state, const char *status_format, ...)
     (void)utf8_vformat(status, sizeof(status), status_format, arguments);
     va_end(arguments);
 
-    char text[STATUS_MAX + STATE_MAX];
-    (void)snprintf(text, sizeof(text), "%s%sSTATUS=%s", state, state[0] == '\0' ? "" : "\n", status);
-    send_state(&address, address_len, text);
+    (void)snprintf(notifier->unsent[state], SYSTEMD_MESSAGE_MAX, "%sSTATUS=%s", STATE_LINES[state], status);
+    systemd_send_unsent(notifier);
 }
 
 bool systemd_journal_reads(FILE *file)

@@ -5,13 +5,36 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include <uv.h>
+
 #include "base/log.h"
 #include "qvt/status.h"
 
-/* Sends a state and a status to the socket that NOTIFY_SOCKET names. Does nothing without this variable. The state
- * is "READY=1", "STOPPING=1", or "" if it has not changed. The status is one line for people, and is cut if it is
- * long. A message that cannot be sent is dropped, and systemd then acts as if this process were slow. */
-void systemd_notify(const char *state, const char *status_format, ...) QVT_PRINTF(2, 3);
+/* In the order in which a tracker goes through them. */
+enum systemd_state { SYSTEMD_STARTING, SYSTEMD_READY, SYSTEMD_STOPPING, SYSTEMD_STATE_COUNT };
+
+enum { SYSTEMD_MESSAGE_MAX = 512 };
+
+/* Sends messages to the socket that NOTIFY_SOCKET names, and never waits for systemd. Without that variable, it sends
+ * nothing. It must not move from systemd_notifier_init until its timer is closed. */
+struct systemd_notifier {
+    uv_timer_t timer;                                      /* runs while messages are unsent */
+    char unsent[SYSTEMD_STATE_COUNT][SYSTEMD_MESSAGE_MAX]; /* the latest message of each state; "": none */
+};
+
+void systemd_notifier_init(struct systemd_notifier *notifier, uv_loop_t *loop);
+
+/* Tries the unsent messages a last time, and closes the timer. The loop must run once more. */
+void systemd_notifier_close(struct systemd_notifier *notifier);
+
+/* Sends a state and a status. The status is one line for people, and is cut if it is long. If systemd's queue is full,
+ * or the process lacks a descriptor or memory, the loop tries again until the message is sent. A later message of the
+ * same state replaces it meanwhile. If nobody has the socket, the message is dropped. */
+void systemd_notify(struct systemd_notifier *notifier, enum systemd_state state, const char *status_format, ...)
+    QVT_PRINTF(3, 4);
+
+/* Tries the unsent messages again. Only a caller that waits outside the loop needs this. */
+void systemd_send_unsent(struct systemd_notifier *notifier);
 
 /* Whether what is written to the file goes straight to the journal (JOURNAL_STREAM). */
 bool systemd_journal_reads(FILE *file);

@@ -26,6 +26,16 @@ def send_twice(process: "subprocess.Popen[Any]", number: int) -> None:
     process.send_signal(number)
 
 
+def repeat_until_end(process: "subprocess.Popen[Any]", number: int, pause_s: float = 0.001) -> int:
+    """Sends the signal again and again, so that it also arrives in each step of the exit. Returns the exit code."""
+    deadline = time.monotonic() + harness.PATIENCE_S
+    while process.poll() is None:
+        assert time.monotonic() < deadline, f"the process does not end after signal {number}"
+        process.send_signal(number)
+        time.sleep(pause_s)
+    return process.wait()
+
+
 def is_pending(pid: int, number: int) -> bool:
     masks = re.findall(r"(?m)^ShdPnd:\s+(\w+)$", Path(f"/proc/{pid}/status").read_text())
     return bool(int(masks[0], 16) >> (number - 1) & 1)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """qvtd under systemd: what it tells its manager and the journal, and which failures another start may mend."""
 
+import contextlib
 import json
 import os
 import re
@@ -10,6 +11,7 @@ import subprocess
 import time
 
 from imports import harness
+from stop_signals import repeat_until_end
 
 BAD_CONFIGURATION, CANNOT_START = 78, 2
 ANY_PORTS = ("--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0")
@@ -45,6 +47,44 @@ class Notify(harness.TestCase):
     def test_a_manager_that_is_gone_or_has_a_wrong_name_harms_nothing(self):
         for name in (f"{self.folder}/gone", "@", "vsock:2:3", "/" + "x" * 200):
             self.serve(environment={"NOTIFY_SOCKET": name}).stop()
+
+
+class BusyManager(harness.TestCase):
+    """The queue of the manager's socket is full when the tracker starts."""
+
+    def setUp(self):
+        super().setUp()
+        self.manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        self.manager.bind(f"{self.folder}/notify")
+        self.manager.settimeout(harness.PATIENCE_S)
+
+        # Each message has a socket of its own, so that the sender's buffer is not what fills up.
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as other:
+                    other.sendto(b"OTHER=1", self.manager.getsockname())
+        self.server = self.serve("--lame-duck=10m", environment={"NOTIFY_SOCKET": self.manager.getsockname()})
+
+    def read_until(self, last):
+        """Returns the first line of each message of the tracker."""
+        lines = []
+        while last not in lines:
+            lines.append(self.manager.recv(4096).decode().split("\n")[0])
+        return [line for line in lines if line != "OTHER=1"]
+
+    def test_the_tracker_serves_and_the_manager_later_hears_that_it_is_ready(self):
+        self.assertEqual(200, self.server.curl("GET", "/readyz").status)
+        self.assertEqual(["STATUS=loading records", "READY=1"], self.read_until("READY=1"))
+        self.assertEqual(0, repeat_until_end(self.server.process, signal.SIGTERM))
+
+    def test_the_states_arrive_in_their_order(self):
+        self.server.process.terminate()
+        harness.until(lambda: "event=leaving" in self.server.log())
+        self.assertEqual(["STATUS=loading records", "READY=1", "STOPPING=1"], self.read_until("STOPPING=1"))
+        self.assertEqual(0, repeat_until_end(self.server.process, signal.SIGTERM))
+
+    def test_a_manager_that_never_reads_does_not_hold_the_exit(self):
+        self.assertEqual(0, repeat_until_end(self.server.process, signal.SIGTERM))
 
 
 class ExitCodes(harness.TestCase):

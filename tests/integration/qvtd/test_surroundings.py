@@ -4,12 +4,16 @@
 import json
 import os
 import re
+import signal
+import socket
 import subprocess
 
 from imports import harness
 import without_getrandom
 from full_pipe import FullPipe
 from haproxy import is_open
+from redis_harness import RedisServer
+from stop_signals import repeat_until_end
 
 QVTD = harness.BIN_DIR / "qvtd"
 CANNOT_START = 2
@@ -21,11 +25,11 @@ class UnreadLog(harness.TestCase):
         super().setUp()
         self.log = FullPipe(self)
 
-    def start(self, *flags, stdout=subprocess.DEVNULL):
+    def start(self, *flags, store="memory", stdout=subprocess.DEVNULL):
         """The test chooses the ports, because it may not get the ready line."""
-        server, port = harness.Server(), harness.free_port()
+        server, port = harness.Server(store), harness.free_port()
         server.grpc, server.http = f"127.0.0.1:{harness.free_port()}", f"127.0.0.1:{port}"
-        command = [QVTD, "--store=memory", harness.LONG_LEASES, "--grpc-listen", server.grpc, "--http-listen", server.http]
+        command = [QVTD, "--store", store, harness.LONG_LEASES, "--grpc-listen", server.grpc, "--http-listen", server.http]
         server.process = subprocess.Popen([*command, *flags], stdout=stdout, stderr=self.log.writer, env=server.environment)
         self.addCleanup(server.process.wait)
         self.addCleanup(server.process.kill)
@@ -57,6 +61,29 @@ class UnreadLog(harness.TestCase):
         self.add_and_remove_silos(server)
         self.stop(server)
         self.assertTrue(os.get_blocking(self.log.writer.fileno()), "qvtd has changed the flags of stderr")
+
+    def test_repeated_signals_do_not_kill_it_while_it_waits_for_the_reader(self):
+        """SQLite works on libuv's threads, and a thread looks the name of Redis up."""
+        redis = self.enterContext(RedisServer())
+        for store in ("memory", self.sqlite(), f"redis://localhost:{redis.port}"):
+            for number in (signal.SIGTERM, signal.SIGINT):
+                with self.subTest(store=store, signal=number):
+                    server = self.start(store=store)
+                    self.assertEqual(0, repeat_until_end(server.process, number))
+
+    def test_repeated_signals_do_not_kill_a_tracker_that_has_not_started(self):
+        taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(f"{self.folder}/notify")
+        manager.settimeout(harness.PATIENCE_S)
+
+        command = [QVTD, "--store=memory", "--start-wait=10m", f"--grpc-listen=127.0.0.1:{taken.getsockname()[1]}"]
+        process = subprocess.Popen(command, stderr=self.log.writer, env={"NOTIFY_SOCKET": manager.getsockname()})
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+
+        self.assertIn(b"waiting to start", manager.recv(4096))
+        self.assertEqual(0, repeat_until_end(process, signal.SIGTERM))
 
     def test_it_answers_and_ends_if_stdout_is_the_same_pipe(self):
         server = self.start(stdout=self.log.writer)
