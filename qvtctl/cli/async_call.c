@@ -1,6 +1,7 @@
 #include "qvtctl/cli/async_call.h"
 
 #include "base/check.h"
+#include "base/thread.h"
 
 enum { TIMEOUT_S = 2 };
 
@@ -71,7 +72,7 @@ void async_call_send(struct async_call *call, const qvt_rpc_method *method, cons
     call->type = type;
     atomic_store(&call->is_done, false);
 
-    call->is_running = pthread_create(&call->thread, NULL, run_call, call) == 0;
+    call->is_running = thread_start(&call->thread, run_call, call);
     if (!call->is_running) {
         arena_reset(&call->memory);
     }

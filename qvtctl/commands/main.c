@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/environment.h"
 #include "base/mistyped_variables.h"
 #include "base/utf8.h"
@@ -433,6 +434,7 @@ int main(int argc, char **argv)
 {
     struct arena memory;
     arena_init(&memory, SIZE_MAX);
+    descriptors_reserve_stderr();
     output_begin();
     enum exit_code code = run(&memory, argc - 1, argv + 1);
     arena_deinit(&memory);

@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "base/minmax.h"
+#include "base/stop_signal.h"
 #include "qvtctl/cli/ask.h"
 #include "qvtctl/cli/output/json.h"
 #include "qvtctl/cli/output/output.h"
@@ -353,6 +354,7 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
 
 static void stop_signals(struct watch *watch)
 {
+    stop_signal_block_until_exit();
     for (size_t i = 0; i < 2; i++) {
         uv_close((uv_handle_t *)&watch->signals[i], NULL);
     }

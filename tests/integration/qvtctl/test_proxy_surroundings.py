@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""`route haproxy` in difficult surroundings: repeated stop signals, and a log that nobody reads."""
+"""`route haproxy` in difficult surroundings: repeated stop signals, and a log that is closed or that nobody reads."""
 
+import os
 import signal
+import subprocess
 
 from imports import harness
 from exit_codes import DONE
@@ -9,7 +11,7 @@ from full_pipe import FullPipe
 from haproxy import is_open
 from harness import PATIENCE_S, until
 from proxy_case import ProxyCase
-from stop_signals import outlast_repeats, send_with_repeat
+from stop_signals import outlast_repeats, repeat_until_end, send_with_repeat
 
 
 class RepeatedSignals(ProxyCase):
@@ -55,6 +57,15 @@ class UnreadLog(ProxyCase):
         proxy.terminate()
         self.assertEqual(DONE, proxy.wait(PATIENCE_S))
 
+    def test_repeated_signals_do_not_kill_the_proxy_while_it_waits_for_the_reader(self):
+        self.begin()
+        proxy = self.spawn("route", "haproxy", "Order", "--socket", self.haproxy.socket, "--timeout=1m",
+                           stderr=FullPipe(self).writer)
+        self.add("a")
+        until(lambda: self.get("x") == "a", what="an answer of a")
+
+        self.assertEqual(DONE, repeat_until_end(proxy, signal.SIGTERM))
+
     def test_its_own_haproxy_serves_and_reloads(self):
         """HAProxy writes a message when it checks its configuration, and when a server comes or goes."""
         self.server, self.port = self.serve(), harness.free_port()
@@ -72,6 +83,21 @@ class UnreadLog(ProxyCase):
         proxy.terminate()
         self.assertEqual(DONE, proxy.wait(PATIENCE_S))
         self.assertRegex(text.result(PATIENCE_S), r"(?m)^\[(NOTICE|WARNING)\]")
+
+
+class ClosedLog(ProxyCase):
+    def test_no_descriptor_of_the_proxy_takes_the_place_of_stderr(self):
+        self.begin()
+        proxy = subprocess.Popen(["sh", "-c", 'exec "$0" "$@" 2>&-', harness.QVTCTL, "route", "haproxy", "Order",
+                                  "--socket", self.haproxy.socket, "--timeout=1m", "--endpoint", self.server.grpc])
+        self.addCleanup(proxy.wait)
+        self.addCleanup(proxy.kill)
+        self.add("a")
+        until(lambda: self.get("x") == "a", what="an answer of a")
+
+        self.assertEqual(os.devnull, os.readlink(f"/proc/{proxy.pid}/fd/2"))
+        proxy.terminate()
+        self.assertEqual(DONE, proxy.wait(PATIENCE_S))
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from exit_codes import DONE, NOT_FOUND, REFUSED, UNREACHABLE, USAGE
 from faults import frozen
 from harness import qvtctl
 from qvtctl_case import QvtctlTestCase
+from stop_signals import repeat_until_end
 
 COMMANDS = [
     *(f"silo {word}" for word in "list get register run update cordon stage drain uncordon unregister".split()),
@@ -440,6 +441,13 @@ class Watch(QvtctlTestCase):
         watch.read_line()
         watch.process.send_signal(signal.SIGINT)
         self.assertEqual(DONE, watch.process.wait(harness.PATIENCE_S))
+
+    def test_repeated_interrupts_end_a_watch_well(self):
+        """The exit is so short that the repeats can miss it, so the test tries several watches."""
+        for _ in range(10):
+            watch = self.start()
+            watch.read_line()
+            self.assertEqual(DONE, repeat_until_end(watch.process, signal.SIGINT, pause_s=0.00001))
 
     def test_watch_ends_with_4_when_the_server_goes(self):
         watch = self.start()
