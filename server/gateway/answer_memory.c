@@ -12,8 +12,9 @@
 
 enum {
     WRITING_BYTES_MAX = 16 * 1024 * 1024,
-    /* A client that has read nothing for so long makes no progress. A slow client seems to pause too, because TCP asks
-     * for more bytes only in steps of up to 64 KiB. */
+    /* A client that has read nothing for so long makes no progress. A slow client seems to pause too, because its
+     * kernel asks for more bytes only in steps. These grow with its receive buffer, and can have 500 kB or more
+     * (docs/reference/limits.md). */
     STALL_MS = 3000,
     FULL_MAX_MS = STALL_MS + 1000, /* by then, each client has either stalled or made progress */
     CLOCK_TICK_MS = 20,            /* the kernel's times are less exact than ours */

@@ -12,7 +12,7 @@ bool net_socket_prepare(int fd);
 struct net_socket_peer {
     bool has_closed;    /* it sends no more, or the connection is broken */
     uint32_t silent_ms; /* since its last bytes arrived */
-    uint32_t unsent_ms; /* since the kernel last sent it bytes; while bytes wait, it has read nothing for so long */
+    uint32_t unsent_ms; /* since the kernel last sent it bytes; it may have read from its own buffer meanwhile */
 };
 
 /* All zero if the kernel does not tell. */
