@@ -31,6 +31,22 @@ static bool split_host(const char *text, const char *colon, const char **host, s
     return is_made_of(text, all, name_characters);
 }
 
+/* Why split_host has failed, or has found a host that is too long. Continues a sentence about the endpoint. */
+static const char *explain_host(const char *text, size_t host_len)
+{
+    const bool has_many_colons = strchr(text, ':') != strrchr(text, ':');
+    if (host_len == 0) {
+        return "has no name or address before the port";
+    }
+    if (has_many_colons && strchr(text, '%') != NULL) {
+        return "has an IPv6 zone, which endpoints do not support: give an address that needs no zone";
+    }
+    if (has_many_colons || text[0] == '[') {
+        return "is not [IPV6-ADDRESS]:PORT, and other hosts have no colon or bracket";
+    }
+    return "has an invalid host name: a name is at most 253 of A-Z a-z 0-9 . _ -";
+}
+
 /* Users know the prefixes http:// and dns:/// from other gRPC programs. */
 static const char *skip_scheme(const char *text, const char *scheme)
 {
@@ -70,7 +86,7 @@ qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *give
         return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no port from 1 to 65535: write HOST:PORT", text);
     }
     if (!split_host(text, colon, &host, &host_len) || host_len >= sizeof(out->host)) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no name or address before the port", text);
+        return qvt_error_field(error, "endpoint", "endpoint \"%s\" %s", text, explain_host(text, host_len));
     }
 
     memset(out, 0, sizeof(*out));

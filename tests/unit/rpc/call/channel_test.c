@@ -115,13 +115,18 @@ static void endpoint_may_have_the_scheme_http_or_dns(void)
     }
 }
 
-static void error_names_the_url_login_or_separator_in_an_endpoint(void)
+static void error_names_the_mistake_in_an_endpoint(void)
 {
     static const char *const cases[][2] = {{"https://a:7070", "is a URL: write HOST:PORT only"},
                                            {"me:hush@a:7070", "an endpoint has a login in it"},
                                            {" a:7070", "has a blank, comma or quote in it"},
                                            {"a:7070\n", "has a blank, comma or quote in it"},
-                                           {"a:7070,b:7070", "has a blank, comma or quote in it"}};
+                                           {"a:7070,b:7070", "has a blank, comma or quote in it"},
+                                           {":7070", "has no name or address before the port"},
+                                           {"[fe80::7%eth0]:7070", "has an IPv6 zone"},
+                                           {"fd00::7:7070", "is not [IPV6-ADDRESS]:PORT"},
+                                           {"[tracker]:7070", "is not [IPV6-ADDRESS]:PORT"},
+                                           {"$TRACKER:7070", "has an invalid host name"}};
     struct channel_endpoint endpoint;
     qvt_error error;
     FOR_EACH_ROW(i, cases) {
@@ -600,8 +605,7 @@ static void bad_endpoint_makes_no_channel(void)
 
 SUITE_MAIN("rpc/call/channel", SUITE_CASE(backoff_grows_by_8_fifths_and_varies_by_a_fifth),
            SUITE_CASE(endpoint_has_host_and_port), SUITE_CASE(endpoint_may_have_the_scheme_http_or_dns),
-           SUITE_CASE(error_names_the_url_login_or_separator_in_an_endpoint),
-           SUITE_CASE(endpoint_without_host_or_port_is_refused),
+           SUITE_CASE(error_names_the_mistake_in_an_endpoint), SUITE_CASE(endpoint_without_host_or_port_is_refused),
            SUITE_CASE(channel_goes_from_idle_to_ready_at_the_first_call),
            SUITE_CASE(call_fails_fast_when_no_endpoint_answers), SUITE_CASE(connect_ends_the_backoff),
            SUITE_CASE(waiting_call_survives_failed_attempts_until_its_deadline),
