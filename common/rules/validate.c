@@ -15,7 +15,6 @@
 #include "rules/semver.h"
 
 #define ACTOR_TYPE_MAX 65536u /* --max-actor-type-bytes allows no more */
-#define ADDRESS_MAX 256u
 
 static bool is_dots(qvt_slice text)
 {
@@ -139,11 +138,11 @@ bool validate_doubts_service(qvt_slice service, qvt_error *doubt)
 qvt_status validate_address(qvt_slice address, const char *field, qvt_error *error)
 {
     if (trim_blanks(address).len == 0) {
-        return qvt_error_field(error, field, "missing: an address is 1 to %u bytes", ADDRESS_MAX);
+        return qvt_error_field(error, field, "missing: an address is 1 to %d bytes", ADDRESS_TEXT_MAX);
     }
-    if (address.len > ADDRESS_MAX || !utf8_is_printable(address)) {
-        return qvt_error_field(error, field, "\"%s\": an address is 1 to %u bytes of printable UTF-8",
-                               UTF8_SHORT(address), ADDRESS_MAX);
+    if (address.len > ADDRESS_TEXT_MAX || !utf8_is_printable(address)) {
+        return qvt_error_field(error, field, "\"%s\": an address is 1 to %d bytes of printable UTF-8",
+                               UTF8_SHORT(address), ADDRESS_TEXT_MAX);
     }
 
     QVT_TRY(validate_bare(address, field, error));

@@ -11,6 +11,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math/bits"
+	"net"
 	"os"
 	"os/signal"
 	"strconv"
@@ -276,7 +277,8 @@ func (s *silo) pick(actorID string) error {
 	}
 	answer, err := s.client.FindCompatibleSilos(context.Background(), request)
 	for _, found := range answer.GetSilos() {
-		fmt.Printf("found %s %s %s:%d\n", found.GetSiloId(), found.GetVersion(), found.GetAddress(), found.GetPort())
+		target := net.JoinHostPort(found.GetAddress(), strconv.Itoa(int(found.GetPort())))
+		fmt.Println("found", found.GetSiloId(), found.GetVersion(), target)
 	}
 	return err
 }

@@ -231,7 +231,8 @@ class Silo:
             actor_type=TYPE, version=VERSION, actor_id=actor_id, pick=True, caller=self.silo_id
         )
         for silo in self.trackers.call("FindCompatibleSilos", request).silos:
-            print("found", silo.silo_id, silo.version, f"{silo.address}:{silo.port}", flush=True)
+            host = f"[{silo.address}]" if ":" in silo.address else silo.address
+            print("found", silo.silo_id, silo.version, f"{host}:{silo.port}", flush=True)
 
     def drain(self) -> None:
         """The silo serves on until its callers know that it ends, and its actors are saved."""

@@ -183,7 +183,7 @@ static void forget_displaced(struct known_silo *silo, const struct type_table *t
         const struct cached_silo *other = table->hosts->entries[i].silo;
         silo->is_forgotten =
             ((is_gone && other->status != SILO_STATUS_DEAD) || other->incarnation > silo->incarnation) &&
-            other->port == silo->port && strcmp(other->address, silo->address) == 0;
+            address_is_same(qvt_slice_text(other->address), other->port, qvt_slice_text(silo->address), silo->port);
     }
 }
 

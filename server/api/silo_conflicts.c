@@ -18,9 +18,11 @@ static void log_conflict(const struct cluster *cluster, const struct mirror_conf
                   log_slice("silo", silo->id), log_slice("address", silo->address), log_uint("port", silo->port),
                   log_slice("other_address", other->address), log_uint("other_port", other->port));
     } else {
+        const char *advice =
+            address_is_loopback(silo->address) ? ADDRESS_LOOPBACK_ADVICE : "give each silo a port of its own";
         log_write(log, LOG_WARN, "two silos use one address", log_text("cluster", cluster->name),
                   log_slice("silo", silo->id), log_slice("other_silo", other->id), log_slice("address", silo->address),
-                  log_uint("port", silo->port));
+                  log_uint("port", silo->port), log_text("advice", advice));
     }
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "quark/version/v1/silo.encode.h"
+#include "rules/address.h"
 #include "rules/semver.h"
 #include "server/record/message_time.h"
 
@@ -202,7 +203,9 @@ static qvt_status put_crashed_at(struct buf *out, int64_t crashed_at_us)
 qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 {
     Quark__Version__V1__SiloInfo record;
+    char address[ADDRESS_TEXT_MAX];
     silo_info_copy_input(&record, silo->asked);
+    record.address = writable(address_to_store(qvt_slice_text(record.address), address).data);
 
     /* The tracker decides these fields. */
     const struct incarnation *incarnation = &silo->incarnation;
@@ -252,7 +255,8 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 /* Writes all fields that a patch can have. The caller picks those that it wants. */
 static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uint64_t mod_revision, const char *etag)
 {
-    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ADDRESS, patch->address));
+    char address[ADDRESS_TEXT_MAX];
+    QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ADDRESS, address_to_store(patch->address, address)));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_PORT, patch->port));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, (uint64_t)patch->status));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)patch->scheduling));

@@ -32,7 +32,8 @@ void map_deinit(struct map *map);
 enum { SILO_PREDECESSORS_MAX = 4 };
 
 /* The state of a silo after a registration. The members after `asked` are what the tracker checks or decides. All other
- * fields that are not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
+ * fields that are not "Output only" go from `asked` into the record as they are, but the address passes through
+ * address_to_store. Everything is borrowed. */
 struct new_silo {
     const Quark__Version__V1__SiloInfo *asked;
     struct map labels;

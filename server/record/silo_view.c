@@ -132,7 +132,7 @@ qvt_status silo_view_parse(struct mirror_silo *out, struct image *image)
         .image = image,
         .id = image_key(image),
         .instance_id = info.instance_id,
-        .address = info.address,
+        .address = address_without_brackets(info.address),
         .zone_id = info.zone_id,
         .etag = info.etag,
         .displaced_by = info.displaced_by,

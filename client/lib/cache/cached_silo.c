@@ -160,7 +160,8 @@ static uint64_t key_of(const qvt_silo_info *info)
 qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, const qvt_silo_info *info)
 {
     size_t id_size = strlen(info->silo_id) + 1;
-    size_t address_size = strlen(info->address) + 1;
+    const qvt_slice address = address_without_brackets(qvt_slice_text(info->address));
+    size_t address_size = address.len + 1;
     const char *service = info->service != NULL ? info->service : "";
     struct cached_silo *silo = malloc(sizeof *silo + id_size + address_size + strlen(service) + 1);
     if (silo == NULL) {
@@ -169,7 +170,8 @@ qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, 
 
     char *texts = (char *)(silo + 1);
     memcpy(texts, info->silo_id, id_size);
-    memcpy(texts + id_size, info->address, address_size);
+    memcpy(texts + id_size, address.data, address.len);
+    texts[id_size + address.len] = '\0';
     *silo = (struct cached_silo){
         .silo_id = texts,
         .address = texts + id_size,

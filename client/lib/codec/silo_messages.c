@@ -200,15 +200,9 @@ qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *er
     if (status == QVT_OK && response.has_silo) {
         out->lives = response.silo.status != quark_version_v1_SiloStatus_SILO_STATUS_DEAD;
         out->lease_ttl_ms = decode_duration_ms(&response.silo.lease_ttl);
-        silo_address_write(out->address, address, response.silo.port);
+        (void)address_with_port(qvt_slice_text(address), response.silo.port, out->address);
     }
 
     arena_deinit(&arena);
     return status;
-}
-
-void silo_address_write(char out[SILO_ADDRESS_BYTES], const char *host, uint32_t port)
-{
-    bool is_ipv6 = strchr(host, ':') != NULL;
-    snprintf(out, SILO_ADDRESS_BYTES, "%s%.256s%s:%u", is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", (unsigned)port);
 }

@@ -8,10 +8,10 @@
 #include "qvt/slice.h"
 #include "base/buf.h"
 #include "client/lib/codec/silo_copy.h"
+#include "rules/address.h"
 
 #define INSTANCE_ID_BYTES 16
 #define SILO_ID_BYTES (128 + 1)
-#define SILO_ADDRESS_BYTES (256 + sizeof "[]:65535")
 
 /* The incarnation that a tracker gave, and the store that knows it. */
 struct silo_grant {
@@ -43,11 +43,8 @@ struct id_owner {
     bool lives; /* not DEAD */
     uint8_t instance_id[INSTANCE_ID_BYTES];
     uint32_t lease_ttl_ms;
-    char address[SILO_ADDRESS_BYTES]; /* as silo_address_write; "": not known */
+    char address[ADDRESS_WITH_PORT_SIZE]; /* "": not known */
 };
-
-/* Writes HOST:PORT, or [HOST]:PORT for an IPv6 address. */
-void silo_address_write(char out[SILO_ADDRESS_BYTES], const char *host, uint32_t port);
 
 /* Each silo_encode function appends one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_encode_register(struct buf *out, const struct silo_name *name,

@@ -100,6 +100,6 @@ void id_owner_notice_write(struct id_owner_notice *notice, qvt_client *client, c
     *notice = (struct id_owner_notice){.unary = {.decode = on_named, .on_done = on_asked}, .client = client};
     notice->is_asking = true;
     snprintf(notice->silo_id, sizeof notice->silo_id, "%s", silo->silo_id);
-    silo_address_write(notice->address, silo->address, silo->port);
+    (void)address_with_port(qvt_slice_text(silo->address), silo->port, notice->address);
     ask(&notice->unary, client, notice->silo_id, NOTICE_TIMEOUT_MS, true);
 }

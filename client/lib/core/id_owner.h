@@ -21,7 +21,7 @@ struct id_owner_notice {
     bool is_asking;
     struct id_owner taken_by;
     char silo_id[SILO_ID_BYTES];
-    char address[SILO_ADDRESS_BYTES]; /* the address of this process */
+    char address[ADDRESS_WITH_PORT_SIZE]; /* the address of this process */
 };
 
 /* Asks the tracker who has superseded this silo, and logs it. The silo is borrowed. Loop thread. */

@@ -252,7 +252,9 @@ qvt_status local_register(struct local_request *request)
     QVT_TRY(local_read(request, quark_version_v1_RegisterSiloRequest_fields, &message));
     QVT_TRY(read_silo(request, &info));
 
+    char address[ADDRESS_TEXT_MAX];
     QVT_TRY(check_registration(&info, request->wire.len, request->error));
+    info.address = (const char *)address_to_store(qvt_slice_text(info.address), address).data;
     if (info.lease_ttl_ms == 0) {
         info.lease_ttl_ms = local_limits.lease_default_ms;
     } else {

@@ -73,12 +73,10 @@ const char *show_type_version(const Quark__Version__V1__AssemblyVersionInfo *inf
 
 const char *show_address(const char *address, uint32_t port, char *room)
 {
-    bool is_v6 = strchr(address, ':') != NULL && address[0] != '['; /* some silos write the brackets themselves */
     if (address[0] == '\0') {
         return ""; /* a restored silo that has not registered yet */
     }
-    snprintf(room, SHOW_ADDRESS_MAX, "%s%s%s:%u", is_v6 ? "[" : "", address, is_v6 ? "]" : "", (unsigned)port);
-    return room;
+    return address_with_port(qvt_slice_text(address), port, room);
 }
 
 const char *show_milliseconds(uint64_t milliseconds, char *room)

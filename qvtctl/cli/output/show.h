@@ -9,6 +9,7 @@
 #include "protobuf-c/quark/version/v1/policy.pb-c.h"
 #include "protobuf-c/quark/version/v1/silo.pb-c.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "rules/address.h"
 
 /* The value's name without the prefix of its type ("ACTIVE"); "7" for one without a name, in room of at least 12
  * bytes. */
@@ -33,7 +34,7 @@ const char *show_type_version(const Quark__Version__V1__AssemblyVersionInfo *inf
 /* "checkout-1 (120), web (3) and 4 more" as a cell. */
 void show_callers(struct text_table *table, Quark__Version__V1__Caller *const *callers, size_t count);
 
-#define SHOW_ADDRESS_MAX 512
+#define SHOW_ADDRESS_MAX ADDRESS_WITH_PORT_SIZE
 #define SHOW_TIME_MAX 32
 
 /* "10.0.0.1:9000", "[::1]:9000", in room of SHOW_ADDRESS_MAX bytes. Not escaped. */

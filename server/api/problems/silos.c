@@ -4,6 +4,7 @@
 
 #include "base/minmax.h"
 #include "base/utf8.h"
+#include "rules/address.h"
 #include "server/mirror/drains/drain.h"
 #include "server/api/problems/problems.h"
 
@@ -55,6 +56,14 @@ static const struct silo_problem DISPLACED = {
     "silo unregister",
     "another silo has registered the address of",
     "later: give each silo a port of its own, or unregister this one if it is gone",
+    NULL};
+static const struct silo_problem DISPLACED_AT_LOOPBACK = {
+    PROBLEM_KIND_SILO_DISPLACED,
+    SEVERITY_WARNING,
+    "silo unregister",
+    "another silo has registered the address of",
+    "later. " ADDRESS_LOOPBACK_ADVICE ". Otherwise give each silo a port of its own, or unregister this one if it is "
+    "gone",
     NULL};
 static const struct silo_problem UNHEALTHY = {PROBLEM_KIND_SILO_UNHEALTHY,
                                               SEVERITY_WARNING,
@@ -130,10 +139,12 @@ static void find_shared_address(struct problems *problems, const struct mirror_s
                                         .subject = other->id,
                                         .silos = {2, {other->id, silo->id}},
                                         .details = {"silo get", .arguments = {other->id}}};
+        char address[ADDRESS_WITH_PORT_SIZE];
         problems_add(problems, &problem,
-                     "the silos \"%s\" and \"%s\" have different builds but the same address, %s:%" PRIu32 ", so calls "
-                     "may reach the wrong build: give each silo an address of its own",
-                     UTF8_SHORT(other->id), UTF8_SHORT(silo->id), UTF8_SHORT(silo->address), silo->port);
+                     "the silos \"%s\" and \"%s\" have different builds but the same address, %s, so calls may reach "
+                     "the wrong build: give each silo an address of its own%s",
+                     UTF8_SHORT(other->id), UTF8_SHORT(silo->id), address_with_port(silo->address, silo->port, address),
+                     address_is_loopback(silo->address) ? ". " ADDRESS_LOOPBACK_ADVICE : "");
     }
 }
 
@@ -146,7 +157,7 @@ static void examine_living_silo(struct problems *problems, const struct mirror_s
     find_shared_address(problems, silo);
 
     if (silo->displaced_by.len > 0) {
-        add_for_silo(problems, &DISPLACED, silo);
+        add_for_silo(problems, address_is_loopback(silo->address) ? &DISPLACED_AT_LOOPBACK : &DISPLACED, silo);
     } else if (silo->suspect && mirror_counts(problems->mirror)->expiry_paused) {
         problem_silos_add(silent, silo);
     } else if (silo->suspect) {

@@ -141,14 +141,13 @@ static void write_silo(struct targets *targets, qvt_slice info)
 {
     struct json_writer *writer = &targets->writer;
     const struct listed_silo silo = read_silo(info);
-    char host[ADDRESS_TEXT_MAX + 1], target[sizeof host + sizeof "[]:4294967295"];
-    host[address_normalize(silo.address, host)] = '\0';
-    if (host[0] == '\0' || silo.displaced_by.len > 0) {
+    char room[ADDRESS_TEXT_MAX], target[ADDRESS_WITH_PORT_SIZE];
+    const qvt_slice host = qvt_slice_make(room, address_normalize(silo.address, room));
+    if (host.len == 0 || silo.displaced_by.len > 0) {
         return;
     }
 
-    snprintf(target, sizeof target, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
-             targets->port != 0 ? targets->port : (uint32_t)silo.port);
+    (void)address_with_port(host, targets->port != 0 ? targets->port : (uint32_t)silo.port, target);
 
     json_writer_begin_object(writer);
     json_writer_name(writer, "\"targets\"");

@@ -50,6 +50,25 @@ class OneRedis(Case):
             for tracker in trackers:
                 until(lambda tracker=tracker: found(tracker) == {"old", "new"})
 
+    def test_an_address_that_the_old_tracker_stored_in_brackets_is_offered_without_them(self):
+        def offered(server):
+            silos = server.curl("GET", "/v1/actor-types/Order/compatible-silos").json.get("silos", [])
+            return {silo["siloId"]: (silo["address"], silo["incarnation"]) for silo in silos}
+
+        with RedisServer() as redis:
+            before, today = [self.run_tracker(build, redis.url) for build in VERSIONS]
+            register(BEFORE, before, "stays", "1.0.0", "[fd00::5]")
+            register(BEFORE, before, "crashes", "1.0.0", "[FD00:0::6]")
+            register(BEFORE, before, "garbled", "1.0.0", "<no value>")
+            until(lambda: found(today) == {"stays", "crashes", "garbled"})
+            first = offered(today)["stays"]
+            self.assertEqual("fd00::5", first[0])
+
+            register(BEFORE, today, "stays", "1.0.0", "[fd00::5]")
+            register(BEFORE, today, "new", "1.0.0", "fd00::6")
+            until(lambda: found(before) == {"stays", "new", "garbled"})
+            self.assertEqual(first, offered(before)["stays"])
+
     def test_todays_tracker_raises_each_format_and_the_waiting_services_begin(self):
         for number in "123":
             with self.subTest(format=number), RedisServer() as redis:

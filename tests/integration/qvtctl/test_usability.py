@@ -293,7 +293,7 @@ class Addresses(QvtctlTestCase):
         for host in ("10.0.0.5", "[2001:db8::1]", "silo.example"):
             self.run_ok("silo", "register", "a", "--address", f"{host}:11")
             silo = self.run_json("silo", "get", "a")["silo"]
-            self.assertEqual((host, 11), (silo["address"], silo["port"]))
+            self.assertEqual((host.strip("[]"), 11), (silo["address"], silo["port"]))
         self.run_ok("silo", "update", "a", "--address", "10.0.0.6:12")
         self.assertEqual(12, self.run_json("silo", "get", "a")["silo"]["port"])
         self.run_ok("silo", "update", "a", "--address", "10.0.0.7")

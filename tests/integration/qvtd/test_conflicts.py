@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Silos that are in each other's way: two at one address, and two processes with one silo id."""
+"""The addresses of silos, and silos that are in each other's way: two at one address, and two processes with one silo id."""
 
 import base64
 import json
@@ -63,6 +63,27 @@ class Conflicts(harness.TestCase):
         listed = server.curl("GET", "/v1/silos").json["silos"]
         self.assertEqual({"old": "new", "new": "old"}, {silo["siloId"]: silo["sharesAddressWith"] for silo in listed})
 
+    def test_the_advice_names_a_loopback_address_as_a_cause(self):
+        def advice(server, kind):
+            problems = server.curl("GET", "/v1/status").json["problems"]
+            (text,) = [problem["text"] for problem in problems if problem["kind"] == f"PROBLEM_KIND_{kind}"]
+            return text
+
+        for address, with_port, is_loopback in (("localhost", "localhost:11111", True), ("[::1]", "[::1]:11111", True),
+                                                ("fd00::5", "[fd00::5]:11111", False)):
+            with self.subTest(address=address):
+                server = self.start()
+                self.register(server, "old", "1.0.0", address, service="orders", buildId="a")
+                self.register(server, "new", "1.0.0", address, service="orders", buildId="b")
+                texts = [advice(server, "SILO_DISPLACED")]
+
+                self.heartbeat(server, "old")
+                texts.append(advice(server, "BUILDS_SHARE_ADDRESS"))
+                self.assertIn(f" {with_port}, ", texts[-1])
+                texts.append(harness.until(lambda: self.warnings(server, "two silos use one address"))[0]["advice"])
+                texts.append(harness.qvtctl("rollout", "status", "orders", "-o", "json", server=server, check=True).stdout)
+                self.assertEqual([is_loopback] * 4, ["is a loopback address" in text for text in texts], texts)
+
     def test_a_restarted_tracker_knows_who_is_displaced(self):
         server = self.start(store=f"sqlite:{self.folder}/qvt.db")
         self.register(server, "old", "1.0.0")
@@ -98,6 +119,39 @@ class Conflicts(harness.TestCase):
         self.assertEqual({"10.0.0.1", "10.0.0.2"}, {warning["address"], warning["other_address"]})
         self.assertEqual("orders-1", warning["silo"])
         self.assertIn("\nqvt_silo_ids_contested_total 4\n", server.curl("GET", "/metrics").body)
+
+
+class Addresses(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.server = self.serve()
+
+    def register(self, address):
+        silo = {"siloId": "a", "address": address, "port": 1, "actorTypeVersions": {"Order": {"version": "1.0.0"}}}
+        return self.server.curl("POST", "/v1/silos", {"silo": silo})
+
+    def update(self, address):
+        return self.server.curl("PATCH", "/v1/silos/a", {"silo": {"address": address}})
+
+    def stored(self):
+        return self.server.curl("GET", "/v1/silos/a").json["silo"]
+
+    def test_ipv6_is_stored_in_one_form_by_a_registration_and_by_an_update(self):
+        self.register("[FD00:0::5]")
+        first = self.stored()
+        self.assertEqual("fd00::5", first["address"])
+        self.assertEqual((200, 200), (self.register("fd00::0005").status, self.update("[fd00::5]").status))
+        self.assertEqual(first["etag"], self.stored()["etag"])
+
+        self.update("[fe80::6%Eth0]")
+        self.assertEqual("fe80::6%Eth0", self.stored()["address"])
+
+    def test_a_text_that_is_no_address_changes_nothing(self):
+        self.register("Web_1.Example.")
+        for address in ("<no value>", "10.0.0.5:", "fd00::5/64"):
+            with self.subTest(address=address):
+                self.assertEqual((400, 400), (self.register(address).status, self.update(address).status))
+        self.assertEqual("Web_1.Example.", self.stored()["address"])
 
 
 if __name__ == "__main__":

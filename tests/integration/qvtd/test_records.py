@@ -25,7 +25,7 @@ class Records(harness.TestCase):
         self.stub = self.server.stub()
 
     def info(self, silo_id, **versions):
-        info = self.messages.SiloInfo(silo_id=silo_id, address=silo_id, port=9000)
+        info = self.messages.SiloInfo(silo_id=silo_id, address=silo_id.encode().hex(), port=9000)
         for name, version in versions.items():
             info.actor_type_versions[name].version = version
         return info
@@ -104,7 +104,7 @@ class Records(harness.TestCase):
     def test_odd_ids_register_by_http_and_leave_by_grpc(self):
         for silo_id in IDS:
             with self.subTest(silo_id):
-                body = {"silo": {"siloId": silo_id, "address": silo_id, "port": 1}}
+                body = {"silo": {"siloId": silo_id, "address": silo_id.encode().hex(), "port": 1}}
                 self.assertEqual(200, self.server.curl("POST", "/v1/silos", body).status)
                 left = self.stub.UnregisterSilo(self.messages.UnregisterSiloRequest(silo_id=silo_id), timeout=30)
                 self.assertEqual(self.messages.SILO_STATUS_DEAD, left.silo.status)

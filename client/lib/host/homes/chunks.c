@@ -37,11 +37,10 @@ static uint64_t checksum_of(qvt_slice data)
     return crc32_z(0, data.data, data.len);
 }
 
-static void write_endpoint(char out[SILO_ADDRESS_BYTES], const char *address, uint32_t port)
+static void write_endpoint(char out[ADDRESS_WITH_PORT_SIZE], const char *address, uint32_t port)
 {
-    char host[ADDRESS_TEXT_MAX + 1];
-    host[address_normalize(qvt_slice_text(address), host)] = '\0';
-    silo_address_write(out, host, port);
+    char host[ADDRESS_TEXT_MAX];
+    (void)address_with_port(qvt_slice_make(host, address_normalize(qvt_slice_text(address), host)), port, out);
 }
 
 /* --- the target --- */
@@ -165,7 +164,7 @@ static void on_keep(qvt_rpc_server_call *call, qvt_slice request, void *data)
  * the name to any of them. */
 static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_address, qvt_error *error)
 {
-    char endpoint[SILO_ADDRESS_BYTES];
+    char endpoint[ADDRESS_WITH_PORT_SIZE];
     write_endpoint(endpoint, silo_address, 0);
     qvt_status status =
         qvt_rpc_server_listen(server, strcmp(endpoint, "localhost:0") == 0 ? "127.0.0.1:0" : endpoint, error);
@@ -281,7 +280,7 @@ static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, voi
 
 static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error *error)
 {
-    char endpoint[SILO_ADDRESS_BYTES];
+    char endpoint[ADDRESS_WITH_PORT_SIZE];
     const char *const endpoints[] = {endpoint};
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
     write_endpoint(endpoint, peer->cached->address, peer->port);

@@ -11,6 +11,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/address.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/start.h"
 #include "rules/guard/tally.h"
@@ -305,6 +306,9 @@ static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message
                     "reach %s. Give each silo an address of its own",
                     UTF8_SHORT(view->at_shared_address.target->id), UTF8_SHORT(view->at_shared_address.other->id),
                     calls, target);
+        if (address_is_loopback(view->at_shared_address.target->address)) {
+            (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, ". " ADDRESS_LOOPBACK_ADVICE);
+        }
         break;
     case ROLLOUT_WAITS_FOR_HOLDER:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a silo: \"%s\" holds the step: %s", UTF8_SHORT(view->hold.silo_id),

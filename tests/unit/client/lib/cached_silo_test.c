@@ -53,5 +53,19 @@ static void a_pool_forgets_versions_that_no_silo_has_any_more(void)
     EXPECT_EQUAL(pool.count, 0);
 }
 
-SUITE_MAIN("client/cached_silo", SUITE_CASE(equal_versions_share_a_list),
-           SUITE_CASE(a_pool_forgets_versions_that_no_silo_has_any_more))
+static void an_address_that_was_stored_in_brackets_is_cached_without_them(void)
+{
+    static struct version_pool pool;
+    const qvt_silo_info info = {
+        .silo_id = "a", .address = "[fd00::5]", .service = "orders", .build_id = "", .displaced_by = ""};
+    struct cached_silo *silo;
+    EXPECT_EQUAL_FATAL(cached_silo_new(&silo, &pool, &info), QVT_OK);
+    EXPECT_TEXT(silo->address, "fd00::5");
+    EXPECT_TEXT(silo->service, "orders");
+
+    cached_silo_unref(silo);
+    version_pool_deinit(&pool);
+}
+
+SUITE_MAIN("client/cached_silo", SUITE_CASE(an_address_that_was_stored_in_brackets_is_cached_without_them),
+           SUITE_CASE(equal_versions_share_a_list), SUITE_CASE(a_pool_forgets_versions_that_no_silo_has_any_more))

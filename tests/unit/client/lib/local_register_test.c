@@ -61,6 +61,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_until_its_next_heartbea
     EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_DRAINING);
     CU_ASSERT(old->suspect);
     EXPECT_TEXT(old->displaced_by, "new");
+    EXPECT_TEXT(old->address, "::1");
     EXPECT_EQUAL(old->mod_revision, 2);
 
     heartbeat(cluster, "new");

@@ -156,7 +156,8 @@ typedef struct _quark_version_v1_SiloInfo {
     pb_callback_t instance_id;
     /* Output only: the number that the tracker gave this instance. A higher number supersedes every lower one for good. */
     uint64_t incarnation;
-    /* Where callers reach the silo. */
+    /* Where callers reach the silo: an IPv4 address, an IPv6 address, a host name or a socket path. The tracker stores an IPv6
+ address in its shortest form, without brackets. */
     pb_callback_t address;
     /* 1 to 65535. */
     uint32_t port;

@@ -349,7 +349,8 @@ struct  Quark__Version__V1__SiloInfo
    */
   uint64_t incarnation;
   /*
-   * Where callers reach the silo.
+   * Where callers reach the silo: an IPv4 address, an IPv6 address, a host name or a socket path. The tracker stores an IPv6
+   * address in its shortest form, without brackets.
    */
   char *address;
   /*
