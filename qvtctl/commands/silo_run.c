@@ -16,6 +16,7 @@
 #include "qvtctl/wrapper/silo_drain.h"
 #include "qvtctl/wrapper/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rpc/net/address.h"
 #include "rules/rollouts/build_name.h"
 #include "rules/validate.h"
 

@@ -12,6 +12,7 @@
 #include "rules/homes/home.h"
 
 enum {
+    ENDPOINT_SIZE = 2 * INET6_ADDRSTRLEN,
     ASK_EVERY_MS = 300,
     ASK_SOON_MS = 5,               /* the pause while a slot waits for its new holder */
     FRESH_MS = HOME_KEEP_MS - 1000 /* the rest is for a hold to reach the proxy */
@@ -22,7 +23,8 @@ struct polled_wrapper {
     uint64_t incarnation;
     uint32_t port;
     qvt_rpc_tls *tls;
-    qvt_rpc_channel *channel; /* NULL until the first call */
+    qvt_rpc_channel *channel;     /* NULL until the first call */
+    char endpoint[ENDPOINT_SIZE]; /* where the channel leads */
     bool is_asking, has_answer, is_late, has_failed;
     int64_t asked_ms;
     struct roster_keep_answer keep_answer;
@@ -54,6 +56,10 @@ void wrapper_poller_add(struct wrapper_poller *poller, uint64_t incarnation, uin
     qvt_rpc_tls *tls;
     while (wrapper != NULL && wrapper->incarnation != incarnation) {
         wrapper = wrapper->next;
+    }
+
+    if (wrapper != NULL && port != 0) {
+        wrapper->port = port;
     }
 
     options.authority_pem = qvt_slice_text(certificate);
@@ -102,6 +108,27 @@ static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void
     wrapper->is_asking = false;
 }
 
+/* A wrapper keeps its incarnation if it moves to another address and peer port. No call may be under way. */
+static qvt_status open_channel(const struct wrapper_poller *poller, struct polled_wrapper *wrapper, const char *address)
+{
+    char endpoint[ENDPOINT_SIZE];
+    snprintf(endpoint, sizeof endpoint, "%.*s:%u", (int)(strrchr(address, ':') - address), address, wrapper->port);
+    if (wrapper->channel != NULL && strcmp(endpoint, wrapper->endpoint) == 0) {
+        return QVT_OK;
+    }
+
+    if (wrapper->channel != NULL) {
+        qvt_rpc_channel_close_blocking(poller->runtime, wrapper->channel);
+        wrapper->channel = NULL;
+    }
+
+    qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
+    options.tls = wrapper->tls;
+    options.connect_timeout_ms = options.backoff_max_ms = FRESH_MS;
+    memcpy(wrapper->endpoint, endpoint, sizeof endpoint);
+    return qvt_rpc_channel_new(&wrapper->channel, poller->runtime, &(const char *){endpoint}, 1, &options, NULL);
+}
+
 static qvt_status start_call(const struct wrapper_poller *poller, struct polled_wrapper *wrapper, const char *address,
                              qvt_slice busy, struct buf *request)
 {
@@ -109,15 +136,7 @@ static qvt_status start_call(const struct wrapper_poller *poller, struct polled_
     static const qvt_rpc_call_options options = {.size = sizeof options, .timeout_ms = FRESH_MS};
     qvt_rpc_client_call *call;
 
-    if (wrapper->channel == NULL) {
-        qvt_rpc_channel_options channel = QVT_RPC_CHANNEL_OPTIONS_INIT;
-        char endpoint[2 * INET6_ADDRSTRLEN];
-        snprintf(endpoint, sizeof endpoint, "%.*s:%u", (int)(strrchr(address, ':') - address), address, wrapper->port);
-        channel.tls = wrapper->tls;
-        channel.connect_timeout_ms = channel.backoff_max_ms = FRESH_MS;
-        QVT_TRY(qvt_rpc_channel_new(&wrapper->channel, poller->runtime, &(const char *){endpoint}, 1, &channel, NULL));
-    }
-
+    QVT_TRY(open_channel(poller, wrapper, address));
     QVT_TRY(wire_put_text(request, KEEP_REQUEST_FIELD_ACTOR_TYPE, qvt_slice_text(poller->actor_type)));
     QVT_TRY(wire_put_uint(request, KEEP_REQUEST_FIELD_INCARNATION, wrapper->incarnation));
     QVT_TRY(wire_put_bytes(request, KEEP_REQUEST_FIELD_BUSY, busy));

@@ -7,6 +7,7 @@ target_sources(qvtctl_parts PRIVATE
     identity.c
     membership.c
     other_silos.c
+    own_address.c
     periodic_command.c
     pin_wait.c
     port.c

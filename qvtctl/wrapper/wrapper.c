@@ -32,7 +32,7 @@
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/session.h"
 #include "qvtctl/wrapper/exposure_check.h"
-#include "qvtctl/wrapper/identity.h"
+#include "qvtctl/wrapper/own_address.h"
 #include "qvtctl/wrapper/periodic_command.h"
 #include "qvtctl/wrapper/readiness.h"
 #include "qvtctl/wrapper/signals.h"
@@ -60,6 +60,7 @@ struct wrapper {
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
     struct readiness readiness;
+    struct own_address address;
     struct exposure_check exposure;
     struct silo_drain drain;
     int signals;
@@ -70,10 +71,11 @@ struct wrapper {
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
-    int64_t join_due_ms;  /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
-    int stop_signal;      /* the signal that began DRAINING */
-    unsigned zeros;       /* readings of --calls before the first call */
-    bool has_logged_port; /* the log has said that the silo waits for its port */
+    int64_t join_due_ms;   /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
+    int64_t follow_due_ms; /* when it next checks an address that it has chosen; INT64_MAX: it has chosen none */
+    int stop_signal;       /* the signal that began DRAINING */
+    unsigned zeros;        /* readings of --calls before the first call */
+    bool has_logged_port;  /* the log has said that the silo waits for its port */
     int exit_code;
 };
 
@@ -259,8 +261,9 @@ static void enforce_deadline(struct wrapper *wrapper)
 static void join_with_address(struct wrapper *wrapper)
 {
     const struct wrapper_options *options = wrapper->options;
-    if (options->found_address == NULL || identity_find_address(options->found_address, &options->membership.client)) {
+    if (options->found_address == NULL || own_address_choose(&wrapper->address)) {
         wrapper->join_due_ms = INT64_MAX;
+        wrapper->follow_due_ms = options->found_address != NULL ? 0 : INT64_MAX;
         membership_join(&wrapper->membership);
         return;
     }
@@ -270,6 +273,16 @@ static void join_with_address(struct wrapper *wrapper)
                       options->membership.client.endpoints[0]);
     }
     wrapper->join_due_ms = session_now_ms() + ADDRESS_PAUSE_MS;
+}
+
+/* A silo that drains moves too, because its pinned users and its slots still need it. */
+static void follow_address(struct wrapper *wrapper)
+{
+    if (wrapper->stage <= DRAINING && wrapper->now_ms >= wrapper->follow_due_ms) {
+        own_address_follow(&wrapper->address, wrapper->now_ms);
+        wrapper->now_ms = session_now_ms();
+        wrapper->follow_due_ms = wrapper->now_ms + ADDRESS_PAUSE_MS;
+    }
 }
 
 /* If the silo has left by itself, libqvt has logged why. */
@@ -411,6 +424,9 @@ static void await_work(const struct wrapper *wrapper)
     if (wrapper->stage == SERVING) {
         due_ms = earlier_of(due_ms, wrapper->join_due_ms);
     }
+    if (wrapper->stage <= DRAINING) {
+        due_ms = earlier_of(due_ms, wrapper->follow_due_ms);
+    }
     if (probes_port(wrapper)) {
         due_ms = earlier_of(due_ms, wrapper->port_due_ms);
     }
@@ -444,6 +460,7 @@ static void run_due_steps(struct wrapper *wrapper)
         on_signal(wrapper, caught);
     }
 
+    follow_address(wrapper);
     update_membership(wrapper);
     enforce_deadline(wrapper);
     update_readiness(wrapper);
@@ -500,6 +517,7 @@ int wrapper_run(const struct wrapper_options *options)
                       .poller = options->poller,
                       .log_prefix = "",
                       .condition = "--check passes"},
+        .address = {.text = options->found_address, .membership = &wrapper.membership},
         .exposure = {.give = options->handover != NULL ? options->handover->give : NULL,
                      .silo = &options->membership.silo,
                      .timeout_ms = options->check_timeout_ms},
@@ -507,6 +525,7 @@ int wrapper_run(const struct wrapper_options *options)
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,
+        .follow_due_ms = INT64_MAX,
     };
 
     if (wrapper.signals < 0 || wrapper.wake < 0 || !membership_init(&wrapper.membership, &options->membership)) {

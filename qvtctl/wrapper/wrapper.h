@@ -9,7 +9,8 @@
 struct wrapper_options {
     char *const *program; /* the program's name and arguments, and then NULL */
     struct membership_options membership;
-    /* NULL, or membership.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills. */
+    /* NULL, or membership.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills, and
+     * changes if the machine loses the address. */
     char *found_address;
     struct tracker_poller *poller;
     struct handover *handover; /* NULL: slots move at once, if the types have homes */

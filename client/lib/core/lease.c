@@ -338,6 +338,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     extend_lease(lease, lease->sent_us, answer.lease_remaining_ms);
     update_drain_phase(lease, &answer);
     plan_next_heartbeat(lease, &answer);
+    registration_repeat_move(registration);
 }
 
 static void on_end(struct stream *stream, const qvt_error *error)

@@ -68,7 +68,7 @@ static qvt_status encode_write(struct registration *registration, const struct w
 {
     const char *cluster = registration->client->cluster;
     struct hooks *homes = registration->client->homes;
-    const struct silo_copy *silo = write->silo != NULL ? write->silo : registration->silo;
+    struct silo_copy *silo = write->silo != NULL ? write->silo : registration->silo;
     struct silo_name name = {
         .cluster = cluster, .silo_id = silo->options.silo_id, .incarnation = registration->held.incarnation};
     if (homes != NULL) {
@@ -88,6 +88,10 @@ static qvt_status encode_write(struct registration *registration, const struct w
     }
 
     *method = METHOD(REGISTER_SILO);
+    if (registration->move.number > 0) {
+        silo->options.address = registration->move.address;
+        registration->move.sent = registration->move.number;
+    }
     if (homes != NULL) {
         QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
     }
@@ -241,6 +245,25 @@ void registration_repeat(struct registration *registration)
     }
 }
 
+void registration_repeat_move(struct registration *registration)
+{
+    if (registration->move.accepted != registration->move.number) {
+        registration_repeat(registration);
+    }
+}
+
+void registration_move(struct registration *registration, const char *address)
+{
+    QVT_ASSERT(strlen(address) < sizeof registration->move.address);
+    strcpy(registration->move.address, address);
+    registration->move.number++;
+
+    /* The connection may still use the old address. The registration waits until a heartbeat has found a good one,
+     * because a silo with homes counts as lost if a heartbeat overtakes its registration. */
+    (void)reconnect_after_silence(registration->client, registration->client->reconnect.connection, 0);
+    lease_hurry(&registration->lease);
+}
+
 void registration_refused(struct registration *registration, const qvt_error *error)
 {
     if (registration->shown.state == QVT_SILO_UNREGISTERED) {
@@ -283,6 +306,7 @@ static void on_registered(struct registration *registration, struct write *write
     registration->shown.lease_ttl_ms = registration->held.lease_ttl_ms;
     registration->shown.lease_remaining_ms = registration->held.lease_ttl_ms;
     registration->shown.registrations++;
+    registration->move.accepted = registration->move.sent;
 
     if (write->silo != NULL) {
         facts_set_hang_time(&registration->client->facts, write->silo->options.hang_ms);
@@ -351,6 +375,9 @@ static void on_recovered(struct write *write, const qvt_error *error)
     registration->is_recovering = registration->is_repeating = false;
     if (error->status != QVT_OK && registration->shown.state == QVT_SILO_LOST) {
         lease_retry_after(&registration->lease, "silo not registered", error);
+    } else if (error->status != QVT_OK && error->status != QVT_CANCELLED &&
+               registration->move.accepted != registration->move.number) {
+        log_attempt(registration->client, "new address not registered", error, registration->held.lease_ttl_ms / 3);
     }
 }
 

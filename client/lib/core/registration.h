@@ -32,6 +32,15 @@ struct last_reports {
     void (*on_done)(struct registration *registration, const qvt_error *error);
 };
 
+/* A new address for the silo, which replaces the one in its options. The numbers count the calls of
+ * registration_move. */
+struct address_move {
+    char address[ADDRESS_TEXT_MAX + 1];
+    unsigned number;   /* 0: the silo has never moved */
+    unsigned sent;     /* the move that the last registration carried */
+    unsigned accepted; /* the last move that a tracker has accepted */
+};
+
 /* Invariants: silo is NULL exactly in UNREGISTERED; at most one write is under way. */
 struct registration {
     qvt_client *client;
@@ -56,6 +65,7 @@ struct registration {
     bool is_recovering;    /* recovery waits or is under way */
     bool is_repeating;     /* registration_repeat began the recovery, so the silo need not be lost */
     bool is_stopped;
+    struct address_move move;
     uv_timer_t patience;        /* limits the wait for a registration after registration_stop */
     uv_timer_t reconnect_timer; /* runs during the writes of a leaving silo with homes */
 };
@@ -88,6 +98,13 @@ void registration_retry(struct registration *registration);
 /* Registers a registered silo again, because its hooks have something new for the tracker. Does nothing in other
  * states. */
 void registration_repeat(struct registration *registration);
+
+/* Each later registration carries this address, which has at most ADDRESS_TEXT_MAX bytes. The client reconnects.
+ * A registered silo then registers again, and keeps its incarnation. */
+void registration_move(struct registration *registration, const char *address);
+
+/* For the lease: a tracker has answered a heartbeat. Registers the silo again if no tracker has its new address yet. */
+void registration_repeat_move(struct registration *registration);
 
 /* For the lease: a heartbeat or write was refused with this error, which may mean LOST or SUPERSEDED. */
 void registration_refused(struct registration *registration, const qvt_error *error);

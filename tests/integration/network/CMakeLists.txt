@@ -14,5 +14,6 @@ function(network_tests name)
     endforeach()
 endfunction()
 
+network_tests(addresses BadChoices PeerPort)
 network_tests(failover OneName TcpBalancer BalancerOfTheManual OnlyTracker)
 network_tests(lookups Redis)

@@ -220,6 +220,55 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
     return QVT_OK;
 }
 
+/* A server that is being closed, because the silo has moved. */
+struct retired_server {
+    struct job freeing;
+    struct homes *homes;
+    qvt_rpc_server *server; /* NULL: it could not be made */
+};
+
+static void free_retired(struct job *job)
+{
+    struct retired_server *retired = LIST_ENTRY(job, struct retired_server, freeing);
+    qvt_rpc_server_free(retired->server);
+    homes_on_closed(retired->homes);
+    free(retired);
+}
+
+static void on_retired(void *data)
+{
+    struct retired_server *retired = data;
+    loop_post(&retired->homes->client->loop, &retired->freeing);
+}
+
+qvt_status chunks_move(struct homes *homes, const char *silo_address, qvt_error *error)
+{
+    if (homes->options.peer_listen != NULL || homes->server == NULL || uv_is_closing((uv_handle_t *)&homes->wake)) {
+        return QVT_OK;
+    }
+
+    struct retired_server *retired = malloc(sizeof *retired);
+    if (retired == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the server that takes actors");
+    }
+    *retired = (struct retired_server){.freeing.run = free_retired, .homes = homes, .server = homes->server};
+
+    homes->server = NULL;
+    const qvt_status status = chunks_listen(homes, silo_address, error);
+    if (status != QVT_OK) {
+        qvt_rpc_server *failed = homes->server;
+        homes->server = retired->server;
+        retired->server = failed;
+    }
+
+    if (retired->server == NULL) {
+        free(retired);
+    } else {
+        qvt_rpc_server_shutdown(retired->server, 0, on_retired, retired);
+    }
+    return status;
+}
+
 /* --- the holder --- */
 
 struct chunk_transfer {

@@ -102,6 +102,10 @@ void peers_give_back(void *homes, const qvt_returned_message *message, uint64_t 
 /* Serves SiloPeer, and sets homes.peer_port. INVALID_ARGUMENT, UNAVAILABLE, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error);
 
+/* Serves SiloPeer at the silo's new address instead. Does nothing if peer_listen names the place, or if the driver has
+ * stopped. After an error of chunks_listen, the old server stays. */
+QVT_MUST_CHECK qvt_status chunks_move(struct homes *homes, const char *silo_address, qvt_error *error);
+
 /* host_driver.send and host_driver.ping. */
 void chunks_send(void *homes, uint64_t target, const struct chunk *chunk);
 void chunks_ping(void *homes, uint64_t target);

@@ -384,6 +384,37 @@ qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_e
     return life_start(out, options, NULL, error);
 }
 
+struct move_job {
+    struct job job;
+    qvt_silo *silo;
+    const char *address;
+    qvt_error *error;
+    qvt_status status;
+    uv_sem_t is_done;
+};
+
+static void on_move(struct job *job)
+{
+    struct move_job *move = LIST_ENTRY(job, struct move_job, job);
+    if (move->silo->homes != NULL) {
+        move->status = chunks_move(move->silo->homes, move->address, move->error);
+    }
+    if (move->status == QVT_OK) {
+        registration_move(&move->silo->client->registration, move->address);
+    }
+    uv_sem_post(&move->is_done);
+}
+
+qvt_status life_move(qvt_silo *silo, const char *address, qvt_error *error)
+{
+    struct move_job move = {.job.run = on_move, .silo = silo, .address = address, .error = error, .status = QVT_OK};
+    QVT_ASSERT(uv_sem_init(&move.is_done, 0) == 0);
+    loop_post(&silo->client->loop, &move.job);
+    uv_sem_wait(&move.is_done);
+    uv_sem_destroy(&move.is_done);
+    return move.status;
+}
+
 qvt_client *qvt_silo_client(qvt_silo *silo)
 {
     return silo->client;

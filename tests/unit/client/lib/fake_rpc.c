@@ -393,6 +393,12 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
     abort();
 }
 
+qvt_status chunks_move(struct homes *homes, const char *silo_address, qvt_error *error)
+{
+    (void)homes, (void)silo_address, (void)error;
+    abort();
+}
+
 void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
 {
     (void)homes, (void)target, (void)chunk;
