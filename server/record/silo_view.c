@@ -204,6 +204,13 @@ bool silo_view_has_label(const struct mirror_silo *silo, const char *name)
     return false;
 }
 
+qvt_slice silo_view_stored_address(const struct mirror_silo *silo)
+{
+    struct silo_info_fields info;
+    (void)silo_info_read(&info, image_value(silo->image));
+    return info.address;
+}
+
 struct silo_build silo_view_build(const struct mirror_silo *silo)
 {
     if (!silo->has_service) {

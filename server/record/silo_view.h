@@ -86,6 +86,9 @@ struct silo_predecessor {
 /* Reads the image, which the view then borrows from. DATA_LOSS: its value is malformed, or has no known status. */
 QVT_MUST_CHECK qvt_status silo_view_parse(struct mirror_silo *out, struct image *image);
 
+/* The address as the record has it. mirror_silo.address is the same without brackets. */
+qvt_slice silo_view_stored_address(const struct mirror_silo *silo);
+
 /* mirror_silo.address_hash of a silo at this address and port. */
 uint64_t silo_address_hash(qvt_slice address, uint32_t port);
 

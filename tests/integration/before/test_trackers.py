@@ -69,6 +69,18 @@ class OneRedis(Case):
             until(lambda: found(before) == {"stays", "new", "garbled"})
             self.assertEqual(first, offered(before)["stays"])
 
+    def test_only_a_silo_whose_record_has_brackets_around_ipv4_may_register_that_address(self):
+        with RedisServer() as redis:
+            before, today = [self.run_tracker(build, redis.url) for build in VERSIONS]
+            register(BEFORE, before, "old", "1.0.0", "[10.0.0.5]")
+            register(BEFORE, before, "plain", "1.0.0", "10.0.0.6")
+            until(lambda: found(today) == {"old", "plain"})
+
+            for silo_id, address, status in (("old", "[10.0.0.5]", 200), ("old", "[10.0.0.7]", 400),
+                                             ("plain", "[10.0.0.6]", 400), ("new", "[10.0.0.5]", 400)):
+                silo = {"siloId": silo_id, "address": address, "port": 1}
+                self.assertEqual(status, today.curl("POST", "/v1/silos", {"silo": silo}).status, silo)
+
     def test_todays_tracker_raises_each_format_and_the_waiting_services_begin(self):
         for number in "123":
             with self.subTest(format=number), RedisServer() as redis:

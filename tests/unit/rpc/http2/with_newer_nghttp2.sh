@@ -12,7 +12,7 @@ fi
 
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-micromamba create --quiet --yes --prefix "$folder/conda" --channel conda-forge libnghttp2=1.68.1
+micromamba create --quiet --yes --prefix "$folder/conda" --override-channels --channel conda-forge libnghttp2=1.68.1
 
 # The program must get none of the other libraries that came with the package.
 cp "$folder/conda/lib/libnghttp2.so.14" "$folder"
