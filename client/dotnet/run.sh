@@ -14,9 +14,9 @@ for name in "${!QVT_@}"; do
     [ "$name" = QVT_BIN_DIR ] || unset "$name"
 done
 
-sdk=$(dotnet --list-sdks 2>/dev/null | sed -n 's|^\([1-9][0-9]\.[^ ]*\) \[\(.*\)\]$|\2/\1|p' | tail -n 1) || true
+sdk=$(dotnet --list-sdks 2>/dev/null | sed -n 's#^\(\(1[1-9]\|[2-9][0-9]\)\.[^ ]*\) \[\(.*\)\]$#\3/\1#p' | tail -n 1) || true
 if [ -z "$sdk" ]; then
-    echo "the .NET 10 SDK is not installed (Debian 12 has no package of it)" >&2
+    echo "the .NET 11 SDK is not installed (Debian 12 has no package of it)" >&2
     [ "${CI-}" = true ] && exit 1
     exit 77
 fi

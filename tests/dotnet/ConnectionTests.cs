@@ -7,7 +7,7 @@ namespace Tests;
 
 public sealed class ConnectionTests : TrackerTest
 {
-    public override Task InitializeAsync() => Task.CompletedTask;
+    public override ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public void AWrongOptionIsNamedAndNoSecretIsShown()

@@ -21,7 +21,7 @@ public abstract class DirectoryTest : SiloTest
 
     protected LogLines Log { get; } = new();
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         redis = new Child(
@@ -31,7 +31,7 @@ public abstract class DirectoryTest : SiloTest
         await redis.SaysAsync("Ready to accept");
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         using (redis)
         {

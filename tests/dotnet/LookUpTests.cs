@@ -9,7 +9,7 @@ public sealed class LookUpTests : TrackerTest
     private readonly ManualResetEventSlim nameServerAnswers = new();
     private int lookUps;
 
-    public override Task DisposeAsync()
+    public override ValueTask DisposeAsync()
     {
         nameServerAnswers.Set();
         return base.DisposeAsync();

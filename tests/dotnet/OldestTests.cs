@@ -42,7 +42,7 @@ public sealed class OldestTests : PackageTest
     private async Task<string> BuildHello(string orleans)
     {
         string project = Regex.Replace(
-            Project.Replace("net10.0", "net8.0"),
+            Project.Replace("net11.0", "net8.0"),
             "(?<=Orleans.Server\" Version=\")[^\"]+",
             orleans
         );

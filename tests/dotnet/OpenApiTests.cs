@@ -8,11 +8,11 @@ public sealed class OpenApiTests : TrackerTest
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
           </PropertyGroup>
           <ItemGroup>
-            <PackageReference Include="Newtonsoft.Json" Version="13.0.3" />
+            <PackageReference Include="Newtonsoft.Json" Version="13.0.4" />
           </ItemGroup>
         </Project>
         """;

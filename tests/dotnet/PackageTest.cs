@@ -17,7 +17,7 @@ public abstract class PackageTest : TrackerTest
 
     protected static string Project => Block("xml", "<Project");
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         foreach (string package in new[] { "Client", "Orleans" })

@@ -149,7 +149,7 @@ public sealed class RunningWorkTests : SiloTest
         );
     }
 
-    public override Task DisposeAsync()
+    public override ValueTask DisposeAsync()
     {
         gate.TrySetResult(); // If a test has failed, its silo would wait for the call for good.
         return base.DisposeAsync();

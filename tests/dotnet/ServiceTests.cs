@@ -9,7 +9,7 @@ namespace Tests;
 /// <summary>All silos have the version 1.0.0, so only their builds tell them apart.</summary>
 public sealed class ServiceTests : SiloTest
 {
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         await Qvtctl("policy set --steps 50%,100% --step-time 1h");

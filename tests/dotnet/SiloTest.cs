@@ -17,7 +17,7 @@ public abstract class SiloTest : TrackerTest
 
     protected static string[] Keys { get; } = [.. Enumerable.Range(0, 30).Select(number => $"key-{number}")];
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         foreach (TestSilo silo in Enumerable.Reverse(silos))
         {

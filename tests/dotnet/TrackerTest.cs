@@ -1,8 +1,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Quark.Version.V1;
+using Xunit.v3;
 
 // The tests wait most of the time.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+[assembly: Parallelization(MaxThreads = 4)]
 
 namespace Tests;
 
@@ -13,12 +14,12 @@ public abstract class TrackerTest : IAsyncLifetime
 
     protected TrackerClient Client => Tracker.Client;
 
-    public virtual Task InitializeAsync() => Tracker.StartAsync(durable: false);
+    public virtual async ValueTask InitializeAsync() => await Tracker.StartAsync(durable: false);
 
-    public virtual Task DisposeAsync()
+    public virtual ValueTask DisposeAsync()
     {
         Tracker.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     protected static SiloInfo Describe(string id, string version = "1.0.0", int leaseSeconds = 600) =>

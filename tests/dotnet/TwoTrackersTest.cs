@@ -17,7 +17,7 @@ public abstract class TwoTrackersTest : TrackerTest
 
     protected Relay OtherLink { get; }
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         redis = new Child(
             "redis-server",
@@ -41,7 +41,7 @@ public abstract class TwoTrackersTest : TrackerTest
         await Wait.Until(async () => (await Other.FindAsync("Order")).Silos.Count == 1);
     }
 
-    public override Task DisposeAsync()
+    public override ValueTask DisposeAsync()
     {
         Array.ForEach<IDisposable?>([Other, Link, OtherLink, redis], part => part?.Dispose());
         return base.DisposeAsync();

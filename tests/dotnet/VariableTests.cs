@@ -4,7 +4,7 @@ namespace Tests;
 [Collection("alone")]
 public sealed class VariableTests : SiloTest
 {
-    public override Task DisposeAsync()
+    public override ValueTask DisposeAsync()
     {
         Environment.SetEnvironmentVariable("QVT_CLUSTER", null);
         Environment.SetEnvironmentVariable("QVT_ENDPOINT", null);

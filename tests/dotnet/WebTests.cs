@@ -20,13 +20,13 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     private IPEndPoint? primary;
     private Child? proxy;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await Tracker.StartAsync(durable: false, "--cache-ttl=2s");
         await Qvtctl(PolicyWithShortSteps());
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await (proxy?.TerminateAsync() ?? Task.CompletedTask);
         foreach (TestSilo silo in silos)

@@ -12,7 +12,7 @@ public sealed class LastRelease : IAsyncLifetime
 
     public string Qvtd { get; private set; } = "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         // The script prints the folder of the programs. The other lines are from the compilers.
         string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_last_release.sh");
@@ -31,7 +31,7 @@ public sealed class LastRelease : IAsyncLifetime
             );
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     public void AddPackage(ISiloBuilder silo) => useQuarkVersions!.Invoke(null, [silo, null]);
 

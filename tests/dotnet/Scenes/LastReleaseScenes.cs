@@ -94,7 +94,7 @@ public sealed class LastReleaseScenes(LastRelease earlier, ITestOutputHelper out
         await Completes();
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         using (earlierTracker)
         {

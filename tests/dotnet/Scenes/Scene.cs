@@ -42,7 +42,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
 
     protected IClerk Clerk => Grains.GetGrain<IClerk>(0);
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         Load.Dispose();
         try

@@ -49,7 +49,7 @@ public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
         await IsRolledBack(inStep: 2);
     }
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         await StartOld(Build.Old with { Silos = 2 });
