@@ -15,7 +15,7 @@ ACCEPT = {
     "script": "*/*",
     "empty": "*/*",
 }
-LAZY_IMPORT = re.compile(r'import\("(\./(\w+)-[^"]+)"\)')
+LAZY_IMPORT = re.compile(r'import\(`(\./(\w+)-[^`]+)`\)')
 
 
 class Tab:

@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 
-export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+export const ROOT = join(import.meta.dirname, '../../..');
 export const PATIENCE_MS = 60000;
 const BIN = process.env.QVT_BIN_DIR ?? join(ROOT, 'build/release/bin');
 const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QVT_')));
@@ -24,9 +23,9 @@ export async function until(condition) {
 }
 
 export function temporaryFolder() {
-  const folder = mkdtempSync(join(tmpdir(), 'qvt-console-'));
-  process.on('exit', () => rmSync(folder, { recursive: true }));
-  return folder;
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'qvt-console-'));
+  process.on('exit', () => folder.remove());
+  return folder.path;
 }
 
 export async function freePort() {

@@ -1,8 +1,7 @@
 // Serves the built app and its API on the port in the first argument.
-import { fileURLToPath } from "node:url";
 import express from "express";
 
-const dist = fileURLToPath(new URL("dist", import.meta.url));
+const dist = `${import.meta.dirname}/dist`;
 const app = express();
 
 app.use("/assets", express.static(`${dist}/assets`, { immutable: true, maxAge: "1y" }));

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '@modelcontextprotocol/sdk/client/index.js';
-import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
-import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
-import { StreamableHTTPServerTransport } from '@modelcontextprotocol/sdk/server/streamableHttp.js';
+import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
+import { NodeStreamableHTTPServerTransport } from '@modelcontextprotocol/node';
+import { McpServer } from '@modelcontextprotocol/server';
 
 const STEPS = [1, 2, 3];
 
@@ -14,14 +13,14 @@ export function serve(server, silo) {
 
   async function openSession() {
     const tools = new McpServer({ name: silo, version: '1' });
-    tools.registerTool('where', {}, async ({ _meta: { progressToken }, sendNotification }) => {
+    tools.registerTool('where', {}, async ({ mcpReq: { _meta: { progressToken }, notify } }) => {
       for (const progress of STEPS) {
-        await sendNotification({ method: 'notifications/progress', params: { progressToken, progress } });
+        await notify({ method: 'notifications/progress', params: { progressToken, progress } });
         await sleep(200);
       }
       return { content: [{ type: 'text', text: silo }] };
     });
-    const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: randomUUID, onsessioninitialized: id => sessions.set(id, transport) });
+    const transport = new NodeStreamableHTTPServerTransport({ sessionIdGenerator: randomUUID, onsessioninitialized: id => sessions.set(id, transport) });
     await tools.connect(transport);
     return transport;
   }
@@ -41,7 +40,7 @@ export async function join(address) {
   return {
     async act() {
       const steps = [];
-      const result = await client.callTool({ name: 'where' }, undefined, { onprogress: ({ progress }) => steps.push(progress) });
+      const result = await client.callTool({ name: 'where' }, { onprogress: ({ progress }) => steps.push(progress) });
       assert.deepEqual(steps, STEPS);
       return result.content[0].text;
     },

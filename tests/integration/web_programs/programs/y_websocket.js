@@ -1,18 +1,14 @@
 // Documents of y-websocket. Each user stays in a room of their own. Guests come and go, and must share the document with that user.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createRequire } from 'node:module';
+import { setupWSConnection } from '@y/websocket-server/utils'; // 0.1.1, because 0.1.5 mixes two prereleases of Yjs 14 and cannot sync
 import { WebSocket, WebSocketServer } from 'ws';
-
-// The server exists only as CommonJS, and a process must not load Yjs in both forms.
-const require = createRequire(import.meta.url);
-const { Doc } = require('yjs');
-const { WebsocketProvider } = require('y-websocket');
-const { setupWSConnection } = require('y-websocket/bin/utils');
+import { WebsocketProvider } from 'y-websocket';
+import { Doc } from 'yjs';
 
 process.setMaxListeners(0); // each provider listens for the end of the process
 
 export function serve(server, silo) {
-  server.on('request', (request, response) => response.end('okay')); // as y-websocket's own server.cjs does
+  server.on('request', (request, response) => response.end('okay')); // as y-websocket's own server.js does
   new WebSocketServer({ server }).on('headers', headers => headers.push(`silo: ${silo}`)).on('connection', setupWSConnection);
 }
 
