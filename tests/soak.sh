@@ -204,6 +204,7 @@ soak_redis() {
 
 soak_haproxy() {
     local debian
+    require node check_node
     require build-asan build asan
     for debian in trixie experimental; do
         check "routes-with-haproxy-of-$debian" "$root/tests/integration/qvtctl/other_haproxy.sh" "$debian" "$root/build/asan"

@@ -28,6 +28,7 @@ build_tsan() {
 }
 
 build_for_ci() {
+    require node check_node
     require install install_for_long_tests docker
 
     # These two leave a core idle for most of their time.

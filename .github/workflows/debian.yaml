@@ -21,14 +21,17 @@ jobs:
       - name: Install what the steps below need
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends bzip2 ca-certificates curl git libicu72
+          apt-get install -y --no-install-recommends bzip2 ca-certificates curl git libatomic1 libicu72
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the tests build earlier releases
           persist-credentials: false
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2 # for programs that Debian lacks, such as the control plane of Kubernetes
       - name: Run ${{ inputs.command }}
         env:
