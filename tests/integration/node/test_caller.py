@@ -57,6 +57,7 @@ class Cluster(harness.TestCase):
         def serve():
             while True:
                 with contextlib.suppress(ConnectionError), listener.accept()[0] as connection:
+                    connection.recv(4096)  # Node.js drops a connection whose answer comes before the request
                     connection.sendall(answer.encode())
                     while connection.recv(4096):
                         pass
