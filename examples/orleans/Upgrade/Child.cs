@@ -16,8 +16,11 @@ public sealed class Child : IDisposable
 
     public Child(string program, params string[] arguments)
     {
+        // A program that asks a question must not wait for an answer.
+        using var noInput = File.OpenNullHandle();
         var start = new ProcessStartInfo(program, arguments)
         {
+            StandardInputHandle = noInput,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
