@@ -7,6 +7,7 @@
  *
  * Two features take part here, through the calls that begin with homes_, and with services_ or rollouts_. Homes give
  * each actor of a type one owner. Rollouts move actors to a new build in steps. draft_commit calls the other features.
+ * Step 2 also asks whether a drain of the silo is queued.
  *
  * A registration is refused if a value is invalid, if the incarnation is over, if the etag does not match, or if a
  * limit is reached. A policy or a rule of homes may refuse its versions. */
@@ -16,9 +17,9 @@
 #include "rules/address.h"
 #include "rules/agent.h"
 #include "rules/semver.h"
-#include "server/mirror/drains/drain.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
+#include "server/propose/drains/drains.h"
 #include "server/propose/homes/homes.h"
 #include "server/propose/recovery/lost_store.h"
 #include "server/propose/request_check.h"
@@ -184,12 +185,6 @@ static bool is_other_program(const struct new_silo *next, const struct mirror_si
            has_other_build(asked, before) || has_other_version(&next->versions, before);
 }
 
-static bool has_queued_drain(const struct batch *batch, const struct mirror_silo *silo)
-{
-    const struct mirror_drain drain = drain_view(batch_image(batch, RECORD_KIND_DRAIN, silo->id));
-    return drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
-}
-
 /* Sets next.incarnation, by the rules of rules/incarnation.h. Normally, the same process keeps its incarnation, a new
  * process gets a higher one, and a process whose silo another process has taken over is refused. */
 static qvt_status choose_incarnation(struct registration *registration, const struct draft *draft)
@@ -221,7 +216,7 @@ static qvt_status choose_incarnation(struct registration *registration, const st
         .held_by_another = is_held_by_another,
         .ends_held = ends_held,
         .is_other_program = is_other,
-        .has_queued_drain = is_other && has_queued_drain(batch, before),
+        .has_queued_drain = is_other && drains_is_queued(draft, before),
         .store_id = batch->head.revision == 0 ? "" : batch->head.store_id,
         .last_number = batch->last_incarnation,
         .now_us = draft->now_us,

@@ -10,6 +10,9 @@ struct mirror_drain;
  * of data, it may make a registering silo DRAINING. Deletes the drains of purged silos. */
 QVT_MUST_CHECK qvt_status drains_on_commit(struct draft *draft, uint32_t event);
 
+/* Whether a careful drain of this incarnation of the silo waits for its turn. */
+bool drains_is_queued(const struct draft *draft, const struct mirror_silo *silo);
+
 /* Call it when an operator or the silo itself asks for a drain. If a release has begun one already, this puts its
  * record again, so that the tracker will not cancel it. */
 QVT_MUST_CHECK qvt_status drains_take_from_release(struct draft *draft, const struct mirror_silo *silo);
