@@ -32,7 +32,7 @@ public sealed class StuckMoveTests : SiloTest
     [Fact]
     public async Task OnlyTheSilosOfARolloutHoldIt()
     {
-        SiloInfo otherType = new(Describe("other type")) { Labels = { ["qvt.hold"] = "it is busy" } };
+        SiloInfo otherType = new(Describe("other-type")) { Labels = { ["qvt.hold"] = "it is busy" } };
         otherType.ActorTypeVersions.Clear();
         await Register(otherType);
 
