@@ -257,7 +257,10 @@ def a_canary_fails(stage):
 
 
 def one_busy_actor_always_fails(stage):
+    """Silos report their calls one after the other. If the actor's silo were the first ever to report, most known calls
+    of the build would have failed. So the actor gets its calls when the tracker knows calls of each silo."""
     stage.run_service(bad_actor="poisoned")
+    until(lambda: all("ok" in silo.get("recentCalls", {}) for silo in stage.get("silos")["silos"]), what="a report of each silo")
     stage.add_caller(actor="poisoned")
 
 
