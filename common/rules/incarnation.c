@@ -34,15 +34,13 @@ static enum proto_silo_status asked_status(const struct incarnation_request *req
     return request->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : request->status;
 }
 
-/* A silo without an instance id has restarted if it was on its way out, and now asks to serve as another program. A
- * script that only repeats its registration describes the same program, so its drain stays. */
-static bool shows_restart(const struct incarnation_request *request, struct incarnation before)
+bool incarnation_may_be_restart(const struct incarnation_request *request, struct incarnation before)
 {
     const bool is_anonymous = request->instance_id.len == 0 && before.instance_id.len == 0 && request->held == 0;
     const bool has_drain = before.scheduling == SCHEDULING_DRAINING || request->has_queued_drain;
     const bool ends_drain = has_drain && request->scheduling != SCHEDULING_DRAINING;
     const bool takes_status_back = asked_status(request) < before.status;
-    return is_anonymous && request->is_other_program && (ends_drain || takes_status_back);
+    return is_anonymous && (ends_drain || takes_status_back);
 }
 
 /* The first rule that matches decides. */
@@ -62,7 +60,8 @@ static enum verdict choose_incarnation(const struct incarnation_request *request
         return VERDICT_HELD;
     }
 
-    if (shows_restart(request, before)) {
+    /* A script that only repeats its registration describes the same program, so its drain stays. */
+    if (request->is_other_program && incarnation_may_be_restart(request, before)) {
         return VERDICT_NEW;
     }
 

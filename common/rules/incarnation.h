@@ -40,6 +40,10 @@ struct incarnation_request {
     int64_t now_us;            /* the tracker's wall clock */
 };
 
+/* Whether a silo without an instance id drains or has a later status, and now asks to serve again. Only then does
+ * is_other_program count: it shows that the silo has restarted. */
+bool incarnation_may_be_restart(const struct incarnation_request *request, struct incarnation before);
+
 /* Decides which incarnation the silo has after the registration. `before` comes from the silo's record. If the
  * incarnation stays the same, so does its number. INVALID_ARGUMENT: the held number is more than an hour ahead of the
  * clock, and the tracker never gave one as high. ABORTED SUPERSEDED: another process has taken the silo over. */

@@ -202,11 +202,7 @@ static qvt_status choose_incarnation(struct registration *registration, const st
     bool ends_held =
         held != NULL && (held->lapsed || homes_need_new_incarnation(&registration->homes, batch, is_unrecorded));
 
-    /* An instance id shows a restart by itself, so most registrations need no comparison with the record. */
-    const bool is_other =
-        before != NULL && registration->instance_id.len == 0 && is_other_program(&registration->next, before);
-
-    const struct incarnation_request asked = {
+    struct incarnation_request asked = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
         .status = (enum proto_silo_status)registration->next.asked->status,
@@ -215,13 +211,18 @@ static qvt_status choose_incarnation(struct registration *registration, const st
         .held_store_id = held == NULL ? "" : held->store_id,
         .held_by_another = is_held_by_another,
         .ends_held = ends_held,
-        .is_other_program = is_other,
-        .has_queued_drain = is_other && drains_is_queued(draft, before),
+        .has_queued_drain = before != NULL && drains_is_queued(draft, before),
         .store_id = batch->head.revision == 0 ? "" : batch->head.store_id,
         .last_number = batch->last_incarnation,
         .now_us = draft->now_us,
     };
-    return incarnation_decide(&registration->next.incarnation, &asked, recorded_incarnation(before), draft->error);
+
+    /* The comparison with the record reads every type, and few registrations need it. */
+    const struct incarnation recorded = recorded_incarnation(before);
+    if (before != NULL && incarnation_may_be_restart(&asked, recorded)) {
+        asked.is_other_program = is_other_program(&registration->next, before);
+    }
+    return incarnation_decide(&registration->next.incarnation, &asked, recorded, draft->error);
 }
 
 static bool keeps_incarnation(const struct registration *registration)
