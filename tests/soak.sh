@@ -189,6 +189,7 @@ soak_packages() { test_packages; }
 soak_releases() {
     require build-release build release
     check stored-data test_optimised ../stored/test_stored.py
+    check stored-old-forms test_optimised ../stored/test_old_forms.py
     test_last_release
     check last-release-demos test_optimised before/test_demos.py
     dotnet_suite last-release-orleans last-release

@@ -3,7 +3,7 @@
 import base64
 import os
 
-from stored import CALLERS, FINDINGS, ROLLOUTS, SERVICES, STEPS, ask
+from stored import CALLERS, FINDINGS, LABELS, ROLLOUTS, SERVICES, STEPS, ask
 
 from harness import until
 from votes_case import both
@@ -22,9 +22,17 @@ def register_build(server, service, build):
     register(server, f"{service}-{build}", service.title(), "1.0.0", {"service": service, "buildId": build})
 
 
-def register_home(server, silo_id):
+def register_home(server, silo_id, actor_type="Cart", version="1.0.0", **fields):
     silo = {"instanceId": base64.b64encode(os.urandom(16)).decode(), "peerPort": 9001, "peerCertificate": "pem"}
-    register(server, silo_id, "Cart", "1.0.0", silo, homed="HOMED_STOP")
+    register(server, silo_id, actor_type, version, silo | fields, homed="HOMED_STOP")
+
+
+def register_namesakes(server, service):
+    """Both builds of the service have the id "latest"."""
+    for number in 1, 2:
+        register(server, f"{service}-{number}", service.title(), f"{number}.0.0", {"service": service, "buildId": "latest"})
+        until_service(server, service)
+    until_rollout(server, service, "RUNNING")
 
 
 def set_policy(server, name, **policy):
@@ -47,6 +55,18 @@ def until_service(server, name):
     until(lambda: name in [service["name"] for service in ask(server, "GET", "services")["services"]])
 
 
+def until_all_slots(server, actor_type, silo_id):
+    def has_all():
+        silos = ask(server, "GET", f"actor-types/{actor_type}/homes")["silos"]
+        return [(silo.get("siloId"), silo.get("slots")) for silo in silos] == [(silo_id, 1024)]
+
+    until(has_all, what=f"all slots of {actor_type} on {silo_id}")
+
+
+def until_moves(server, actor_type):
+    return until(lambda: ask(server, "GET", f"actor-types/{actor_type}/homes")["moves"], what=f"moves of {actor_type}")
+
+
 def add_silos(server):
     """The cluster "staging" gets nothing else, so it keeps the lowest format that the release writes."""
     place = {"regionId": "eu", "zoneId": "eu-1", "labels": {"rack": "r7", "note": "Größe → 2"}}
@@ -63,6 +83,12 @@ def add_silos(server):
     silo = {"siloId": "trial", "address": "trial.test", "port": 9000, "actorTypeVersions": {"Order": {"version": "3.0.0"}}}
     ask(server, "POST", "clusters/staging/silos", {"silo": silo})
     ask(server, "PUT", "clusters/staging/policy", {"policy": {"mode": "COMPATIBILITY_MODE_PATCH"}})
+
+
+def add_silo_after_checkpoint(server):
+    """The policies of add_silos cause checkpoints. So the SQLite file has a stamp, and its log gets the next one."""
+    add_silos(server)
+    register(server, "last", "Order", "1.0.0")
 
 
 def add_rollouts(server):
@@ -95,9 +121,9 @@ def add_drain_without_record(server):
 def add_homes(server):
     """The silo home-a holds all slots of Cart. Some are moving to home-b, and no silo ends these moves."""
     register_home(server, "home-a")
-    until(lambda: [silo.get("slots") for silo in ask(server, "GET", "actor-types/Cart/homes")["silos"]] == [1024])
+    until_all_slots(server, "Cart", "home-a")
     register_home(server, "home-b")
-    until(lambda: ask(server, "GET", "actor-types/Cart/homes")["moves"])
+    until_moves(server, "Cart")
 
 
 def add_steps(server):
@@ -142,8 +168,51 @@ def add_caller(server):
     ask(server, "GET", "actor-types/Order/compatible-silos?version=1.2.0&caller=shop-first")
 
 
+def add_caller_with_label(server):
+    ask(server, "GET", "actor-types/Order/compatible-silos?version=1.2.0&labels=rack%3Dr7&caller=blog-old")
+
+
+def add_policy_without_inheritance(server):
+    set_policy(server, "Audit", rollout={"maxLoad": 3}, inherits=False)
+
+
+def add_write_without_change(server):
+    """On Redis, this uncordon gets an audit entry, although the silo was not cordoned."""
+    ask(server, "PATCH", "silos/plain", {"silo": {"scheduling": "SCHEDULING_SCHEDULABLE"}, **AUTHOR})
+
+
+def add_namesakes(server):
+    set_policy(server, "news", rollout={"steps": HALF_THEN_ALL})
+    register_namesakes(server, "news")
+
+
+def add_handed_over_slot(server):
+    """Slots of Room are moving to a silo that cannot take their states. One of them has arrived."""
+    register_home(server, "room-a", "Room")
+    until_all_slots(server, "Room", "room-a")
+    register_home(server, "room-b", "Room", refusesSlotStates=True)
+    move = until_moves(server, "Room")[0]
+
+    incarnation = ask(server, "GET", "silos/room-a")["silo"]["incarnation"]
+    ended = {"slot": move.get("slot", 0), "targetTerm": move["targetTerm"]}
+    ask(server, "POST", "silos/room-a/ended-moves", {"actorType": "Room", "incarnation": incarnation, "moves": [ended]})
+
+
+def add_previous_holder(server):
+    """The slots of Game name the silo that has ended without handing them over."""
+    register_home(server, "game-a", "Game")
+    until_all_slots(server, "Game", "game-a")
+    incarnation = ask(server, "GET", "silos/game-a")["silo"]["incarnation"]
+    ask(server, "DELETE", f"silos/game-a?incarnation={incarnation}&homesEnded=true")
+
+    register_home(server, "game-b", "Game")
+    until_all_slots(server, "Game", "game-b")
+
+
 PARTS = ((ROLLOUTS, add_rollouts), (ROLLOUTS, add_drain), (ROLLOUTS, add_homes), (STEPS, add_steps), (SERVICES, add_service),
-         (FINDINGS, add_finding), (CALLERS, add_caller))
+         (FINDINGS, add_finding), (CALLERS, add_caller), (LABELS, add_caller_with_label), (LABELS, add_namesakes),
+         (LABELS, add_policy_without_inheritance), (LABELS, add_write_without_change), (LABELS, add_handed_over_slot),
+         (LABELS, add_previous_holder))
 
 
 def fill(server, release):

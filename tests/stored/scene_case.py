@@ -4,7 +4,7 @@ from google.protobuf import json_format
 
 from imports import harness
 import scene
-from stored import CALLERS, FINDINGS, ROLLOUTS, SERVICES, STEPS, ask, pb
+from stored import CALLERS, FINDINGS, LABELS, ROLLOUTS, SERVICES, STEPS, ask, pb
 
 from harness import until
 
@@ -40,14 +40,23 @@ def found(server, actor_type, query=""):
     return {silo["siloId"] for silo in answer.get("silos", [])}
 
 
-def builds(server, name):
+def list_builds(server, name):
     [service] = [service for service in ask(server, "GET", "services")["services"] if service["name"] == name]
-    return [f"{build['buildId']} {build['standing'].removeprefix('STANDING_').lower()}" for build in service["builds"]]
+    return service["builds"]
 
 
-def callers_of(server, silo_id):
+def builds(server, name):
+    return [f"{build['buildId']} {build['standing'].removeprefix('STANDING_').lower()}" for build in list_builds(server, name)]
+
+
+def names_of_builds(server, name):
+    """Only builds that share an id have a name."""
+    return {build["name"] for build in list_builds(server, name) if "name" in build}
+
+
+def callers_of(server, silo_id, labels=()):
     rows = ask(server, "POST", "stop-check", {"siloIds": [silo_id]}).get("rows", [])
-    return {caller.get("name") for row in rows for caller in row["callers"]}
+    return {caller.get("name") for row in rows if row.get("labels", []) == list(labels) for caller in row["callers"]}
 
 
 class SceneCase(harness.TestCase):
@@ -88,6 +97,12 @@ class SceneCase(harness.TestCase):
 
         if release.stores >= CALLERS:
             until(lambda: callers_of(server, "plain") & {"shop-first", "shop first"}, what="the saved silo or its build")
+
+        if release.stores >= LABELS:
+            until(lambda: callers_of(server, "plain", ["rack=r7"]) & {"blog-old", "blog old"}, what="the saved label")
+            self.assertEqual({"game-b"}, found(server, "Game", "actorId=alice"))
+            self.assertEqual(2, len(names_of_builds(server, "news")))
+            self.finish_rollout(server, "news")
 
     def finish_drain(self, server):
         def is_empty():

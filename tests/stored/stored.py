@@ -17,7 +17,7 @@ FLAGS = (harness.LONG_LEASES, "--history-changes=8")
 HOME_FLAGS = ("--home-lease=10m", "--move-overdue=10m")
 
 # What a release can store. Each release also stores everything that the one before it does.
-SILOS, ROLLOUTS, STEPS, SERVICES, FINDINGS, CALLERS = range(6)
+SILOS, ROLLOUTS, STEPS, SERVICES, FINDINGS, CALLERS, LABELS = range(7)
 
 Release = namedtuple("Release", "name commit stores")
 RELEASES = (
@@ -31,7 +31,11 @@ RELEASES = (
     Release("0.7.0", "1068592", CALLERS),
     Release("0.8.0", "c986045", CALLERS),
     Release("0.9.0", "566efce", CALLERS),
+    Release("0.10.0", "3c6bcbc", LABELS),
 )
+
+# A second folder of 0.9.0. It has the scene of old_forms.py.
+OLD_FORMS = Release("0.9.0-old-forms", "566efce", CALLERS)
 
 
 def ask(server, method, path, body=None):

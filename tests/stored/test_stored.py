@@ -2,17 +2,11 @@
 """Today's tracker opens the SQLite file, the Redis dump and the snapshot of each release."""
 
 import contextlib
-import os
 import sqlite3
-import time
-from pathlib import Path
 
 from imports import harness
-from scene_case import SceneCase
-from stored import CLUSTERS, FLAGS, HERE, HOME_FLAGS, RELEASES, ROLLOUTS, STEPS, ask, pb, read_packed, show_records
-
-from clock import SteppedClock
-from redis_harness import RedisServer
+from stored import CLUSTERS, HERE, LABELS, OLD_FORMS, RELEASES, ROLLOUTS, STEPS, ask, pb, show_records
+from stored_case import StoredCase
 
 FORMAT = 4
 
@@ -30,20 +24,12 @@ def drop_untried_builds(snapshot):
         for build in [build for build in service.builds if build.standing == pb.STANDING_UNTRIED]:
             service.builds.remove(build)
 
+        # A build has a name only while another one has the same id.
+        if len(service.builds) == 1:
+            service.builds[0].ClearField("name")
 
-class Stored(SceneCase):
-    def setUp(self):
-        super().setUp()
-        self.clock = SteppedClock(self.folder)
 
-    def go_back_to(self, file):
-        """Sets the clock of the servers to a minute after the release has stopped, because records expire with time."""
-        self.clock.set_ahead_s(file.snapshots[0].time.seconds + 60 - int(time.time()))
-
-    def open_tracker(self, store):
-        sanitizer = {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
-        return harness.Server(store, [*FLAGS, *HOME_FLAGS], self.clock.environment | sanitizer)
-
+class Stored(StoredCase):
     def expect_whole(self, release, store, stored):
         """The second start reads what the first one has migrated."""
         with self.open_tracker(store) as server:
@@ -57,39 +43,44 @@ class Stored(SceneCase):
             self.expect_scene(release, server)
 
     def expect_policy_without_inheritance(self, release, server):
-        """The release has stored this policy without `inherits`, which meant false."""
+        """Up to 0.9.0, a release has stored the policy of Invoice without `inherits`, which meant false."""
         if release.stores >= STEPS:
-            [policy] = [each for each in ask(server, "GET", "policies")["policies"] if each.get("actorType") == "Invoice"]
-            entries = ask(server, "GET", "audit?actorType=Invoice")["entries"]
-            [audited] = [entry["after"]["policy"] for entry in entries if entry["kind"] == "RECORD_KIND_POLICY"]
-            self.assertEqual((False, False), (policy["inherits"], audited["inherits"]))
-
-    def read_records(self, release, store_name):
-        stored = pb.SnapshotFile.FromString(read_packed(HERE / release.name / f"{store_name}.records.gz"))
-        self.go_back_to(stored)
-        return stored
+            name = "Audit" if release.stores >= LABELS else "Invoice"
+            [policy] = [each for each in ask(server, "GET", "policies")["policies"] if each.get("actorType") == name]
+            entries = ask(server, "GET", f"audit?actorType={name}")["entries"]
+            audited = {entry["after"]["policy"]["inherits"] for entry in entries if entry["kind"] == "RECORD_KIND_POLICY"}
+            self.assertEqual((False, {False}), (policy["inherits"], audited))
 
     def test_each_folder_belongs_to_a_release(self):
-        self.assertEqual({release.name for release in RELEASES}, {file.parent.name for file in HERE.glob("*/*.gz")})
+        names = {release.name for release in (*RELEASES, OLD_FORMS)}
+        self.assertEqual(names, {file.parent.name for file in HERE.glob("*/*.gz")})
 
     def test_each_sqlite_file_opens_whole(self):
         for release in RELEASES:
             with self.subTest(release=release.name):
                 stored = self.read_records(release, "sqlite")
-                file = Path(self.folder, f"{release.name}.db")
-                file.write_bytes(read_packed(HERE / release.name / "sqlite.db.gz"))
+                file = self.unpack_sqlite(release, "sqlite")
 
                 self.expect_whole(release, f"sqlite:{file}", stored)
                 with contextlib.closing(sqlite3.connect(file)) as database:
                     self.assertEqual((FORMAT,), database.execute("PRAGMA user_version").fetchone())
 
+    def test_the_wal_file_of_a_killed_tracker_is_applied(self):
+        """The -wal file of 0.9.0 has no stamp, and those of later releases have one."""
+        for release in (OLD_FORMS, *(release for release in RELEASES if release.stores >= LABELS)):
+            with self.subTest(release=release.name):
+                stored = self.read_records(release, "killed")
+                file = self.unpack_sqlite(release, "killed")
+
+                for _ in range(2):
+                    with self.open_tracker(f"sqlite:{file}") as server:
+                        self.expect_fields(stored, show_records(server, release))
+                    self.assertNotIn('event="store', server.log())
+
     def test_each_redis_dump_opens_whole(self):
         for release in RELEASES:
             stored = self.read_records(release, "redis")
-            redis = RedisServer(environment=self.clock.environment)
-            Path(redis.folder, "dump.rdb").write_bytes(read_packed(HERE / release.name / "redis.rdb.gz"))
-
-            with self.subTest(release=release.name), redis:
+            with self.subTest(release=release.name), self.unpack_redis(release) as redis:
                 for part in stored.snapshots:
                     keys = redis.cli("HKEYS", f"{{qvt:{part.cluster}}}:records").split()
                     self.assertEqual(len(part.records), sum("/" in key for key in keys), "the list of records is incomplete")
@@ -101,10 +92,7 @@ class Stored(SceneCase):
 
     def test_each_snapshot_is_restored_whole(self):
         for release in (release for release in RELEASES if release.stores >= ROLLOUTS):
-            file = HERE / release.name / "snapshot.qvt"
-            stored = pb.SnapshotFile.FromString(file.read_bytes().partition(b"\n")[2])
-            self.go_back_to(stored)
-
+            file, stored = self.read_snapshot(release)
             with self.subTest(release=release.name), self.open_tracker("memory") as server:
                 register_silos(server, stored.snapshots[0])
                 harness.qvtctl("snapshot", "restore", file, server=server, check=True)
