@@ -32,7 +32,7 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/* /tmp/debian-packages.txt /tmp/packages.sh \
     && useradd --system --uid 10070 --user-group --no-create-home --home-dir /var/lib/qvt --shell /usr/sbin/nologin qvt \
     && install -d -o qvt -g qvt -m 0700 /var/lib/qvt
-ARG VERSION=0.10.0
+ARG VERSION=0.11.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="qvt" \
     org.opencontainers.image.description="Quark version tracker" \

@@ -116,7 +116,7 @@ services:
       target: server
       args:
         BASE: ${QVT_BASE:-debian:bookworm-slim}
-        VERSION: ${QVT_VERSION:-0.10.0}
+        VERSION: ${QVT_VERSION:-0.11.0}
         REVISION: ${QVT_REVISION:-unknown}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT_1:-7071}:7070"
@@ -142,7 +142,7 @@ services:
       target: silo
       args:
         BASE: ${QVT_BASE:-debian:bookworm-slim}
-        VERSION: ${QVT_VERSION:-0.10.0}
+        VERSION: ${QVT_VERSION:-0.11.0}
         REVISION: ${QVT_REVISION:-unknown}
     command: [hello-1, 1.0.0, silo-1]
   silo-2:

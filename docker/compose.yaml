@@ -11,7 +11,7 @@ services:
       target: server
       args:
         BASE: ${QVT_BASE:-debian:bookworm-slim}
-        VERSION: ${QVT_VERSION:-0.10.0}
+        VERSION: ${QVT_VERSION:-0.11.0}
         REVISION: ${QVT_REVISION:-unknown}
     image: qvt:${QVT_TAG:-latest}
     # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the

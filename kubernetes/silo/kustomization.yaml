@@ -5,8 +5,8 @@ namespace: shop
 resources: [namespace.yaml, silo.yaml, deletion-cost.yaml]
 components: [../unprivileged]
 images:
-  - {name: qvt-silo, newName: qvt-silo, newTag: 0.10.0}
-  - {name: qvt-tools, newName: qvt-tools, newTag: 0.10.0}
+  - {name: qvt-silo, newName: qvt-silo, newTag: 0.11.0}
+  - {name: qvt-tools, newName: qvt-tools, newTag: 0.11.0}
 configMapGenerator:
   - name: tracker # for libqvt and qvtctl
     literals:

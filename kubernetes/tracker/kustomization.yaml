@@ -5,5 +5,5 @@ namespace: qvt
 resources: [namespace.yaml, redis.yaml, tracker.yaml]
 components: [../unprivileged]
 images:
-  - {name: qvt, newName: qvt, newTag: 0.10.0}
-  - {name: qvt-redis, newName: qvt-redis, newTag: 0.10.0}
+  - {name: qvt, newName: qvt, newTag: 0.11.0}
+  - {name: qvt-redis, newName: qvt-redis, newTag: 0.11.0}

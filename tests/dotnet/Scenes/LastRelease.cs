@@ -20,7 +20,7 @@ public sealed class LastRelease : IAsyncLifetime
         Qvtd = $"{programs}/bin/qvtd";
 
         string sources = Path.GetFullPath("../..", programs);
-        var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net10.0");
+        var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net11.0");
         useQuarkVersions = packages
             .LoadFromAssemblyName(new AssemblyName(Package))
             .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!

@@ -4,5 +4,5 @@ set -euo pipefail
 
 before=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../integration/before" && pwd)
 build=$("$before/build.sh" "$(cat "$before/last_release")" qvtd)
-dotnet build "$build/../../client/dotnet/Quark.Version.Orleans" --configuration Release --framework net10.0 -p:RunAnalyzers=false >&2
+dotnet build "$build/../../client/dotnet/Quark.Version.Orleans" --configuration Release --framework net11.0 -p:RunAnalyzers=false >&2
 echo "$build"

@@ -31,19 +31,6 @@ class Commands(Case):
                 qvtctl(tool, server, "silo", "unregister", "silo-1")
                 qvtctl(tool, server, "policy", "delete")
 
-    def test_a_find_with_labels_is_refused_if_the_tracker_is_too_old_for_them(self):
-        server = self.run_tracker(BEFORE, "memory")
-        register(TODAY, server, "without-gpu", "1.0.0")
-
-        for flags in ([], ["--pick"], ["-o", "json"]):
-            with self.subTest(flags=flags):
-                code, out, err = harness.qvtctl("find", "Order", "--label=gpu", *flags, server=server)
-                self.assertEqual((1, ""), (code, out))
-                self.assertIn("too old for --label", err)
-
-        for query in ("labels=gpu", "preferredZoneId=east"):
-            self.assertEqual(400, server.curl("GET", f"/v1/actor-types/Order/compatible-silos?{query}").status)
-
     def test_either_qvtctl_updates_a_policy_and_sets_the_time_of_steps(self):
         for tool, tracker in BOTH_WAYS:
             with self.subTest(tool=tool):

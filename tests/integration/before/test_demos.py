@@ -26,10 +26,7 @@ class Demos(Case):
         return {program: f'exec "{TODAY}/bin/{program}" "$@"' for program in programs}
 
     def test_the_tracker_of_today_completes_a_good_version_of_old_silos_and_stops_a_bad_one(self):
-        # The demo expects the bad version to freeze. So its policy takes the upgrade step of the changelog.
-        qvtctl = ('case "$*" in *"policy update"*) set -- "$@" --on-bad-version freeze;; esac; '
-                  f'exec "{BEFORE}/bin/qvtctl" "$@"')
-        self.run_demo("upgrade", "2", qvtctl=qvtctl, **self.of_today("qvtd"))
+        self.run_demo("upgrade", "2", **self.of_today("qvtd"))
 
     def test_the_old_tracker_does_the_same_for_the_programs_of_today(self):
         self.run_demo("upgrade", "2", **self.of_today("qvtctl", "upgrade_silo", "upgrade_caller"))

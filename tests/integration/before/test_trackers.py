@@ -50,105 +50,6 @@ class OneRedis(Case):
             for tracker in trackers:
                 until(lambda tracker=tracker: found(tracker) == {"old", "new"})
 
-    def test_an_address_that_the_old_tracker_stored_in_brackets_is_offered_without_them(self):
-        def offered(server):
-            silos = server.curl("GET", "/v1/actor-types/Order/compatible-silos").json.get("silos", [])
-            return {silo["siloId"]: (silo["address"], silo["incarnation"]) for silo in silos}
-
-        with RedisServer() as redis:
-            before, today = [self.run_tracker(build, redis.url) for build in VERSIONS]
-            register(BEFORE, before, "stays", "1.0.0", "[fd00::5]")
-            register(BEFORE, before, "crashes", "1.0.0", "[FD00:0::6]")
-            register(BEFORE, before, "garbled", "1.0.0", "<no value>")
-            until(lambda: found(today) == {"stays", "crashes", "garbled"})
-            first = offered(today)["stays"]
-            self.assertEqual("fd00::5", first[0])
-
-            register(BEFORE, today, "stays", "1.0.0", "[fd00::5]")
-            register(BEFORE, today, "new", "1.0.0", "fd00::6")
-            until(lambda: found(before) == {"stays", "new", "garbled"})
-            self.assertEqual(first, offered(before)["stays"])
-
-    def test_only_a_silo_whose_record_has_brackets_around_ipv4_may_register_that_address(self):
-        with RedisServer() as redis:
-            before, today = [self.run_tracker(build, redis.url) for build in VERSIONS]
-            register(BEFORE, before, "old", "1.0.0", "[10.0.0.5]")
-            register(BEFORE, before, "plain", "1.0.0", "10.0.0.6")
-            until(lambda: found(today) == {"old", "plain"})
-
-            for silo_id, address, status in (("old", "[10.0.0.5]", 200), ("old", "[10.0.0.7]", 400),
-                                             ("plain", "[10.0.0.6]", 400), ("new", "[10.0.0.5]", 400)):
-                silo = {"siloId": silo_id, "address": address, "port": 1}
-                self.assertEqual(status, today.curl("POST", "/v1/silos", {"silo": silo}).status, silo)
-
-    def test_todays_tracker_raises_each_format_and_the_waiting_services_begin(self):
-        for number in "123":
-            with self.subTest(format=number), RedisServer() as redis:
-                old = self.run_tracker(BEFORE, redis.url)
-                qvtctl(BEFORE, old, "policy", "set", "Other", "--mode=minor")
-                self.assertEqual(0, old.stop())
-
-                # A cluster looks like this if a tracker that knows only this format has used it.
-                redis.cli("HSET", RECORDS, "format", number)
-                redis.cli("HDEL", RECORDS, "unshared", "unshared4")
-                old.start()
-                register_build(old, "a")
-                self.assertEqual((number, []), (redis.cli("HGET", RECORDS, "format"), builds(old)))
-
-                new = self.run_tracker(TODAY, redis.url)
-                until(lambda: builds(new) == ["a proven"] == builds(old))
-                self.assertEqual("4", redis.cli("HGET", RECORDS, "format"))
-                self.assertEqual((0, 0), (old.stop(), new.stop()))
-
-    def test_the_old_tracker_knows_services_in_a_cluster_that_it_creates_beside_todays(self):
-        redis = self.enterContext(RedisServer())
-        new, old = self.run_tracker(TODAY, redis.url), self.run_tracker(BEFORE, redis.url)
-        qvtctl(BEFORE, old, "policy", "set", "Other", "--mode=minor")
-        until(lambda: "Other" in policies(new))
-        time.sleep(2)  # both trackers write the tick
-
-        register_build(old, "a")
-        until(lambda: builds(old) == ["a proven"])
-
-
-class OldDefaults(Case):
-    def setUp(self):
-        super().setUp()
-        self.redis = self.enterContext(RedisServer())
-        self.old = self.run_tracker(BEFORE, self.redis.url)
-
-    def test_an_old_policy_inherits_nothing_also_after_a_refill_and_a_write_back(self):
-        qvtctl(BEFORE, self.old, "policy", "update", "--keep-current")
-        ask(self.old, "PUT", "actor-types/shop/policy", {"policy": {"rollout": {"maxLoad": 3}}})
-        self.assertEqual(0, self.old.stop())
-        new = self.run_tracker(TODAY, self.redis.url)
-        stored = ask(new, "GET", "policies")["policies"][1]
-
-        self.redis.cli("FLUSHALL")
-        until(lambda: self.redis.cli("HEXISTS", RECORDS, "policy/shop") == "1", what="the refill")
-        ask(new, "PUT", "actor-types/shop/policy", {"policy": stored | {"minReady": 3}})
-
-        for tracker in new, self.run_tracker(BEFORE, self.redis.url):
-            self.assertNotIn("keepCurrent", ask(tracker, "GET", "actor-types/shop/policy")["policy"]["rollout"])
-
-    def test_an_open_rollout_without_a_service_still_freezes(self):
-        for version in "1.0.0", "2.0.0":
-            register(BEFORE, self.old, f"silo-{version}", version)
-        qvtctl(BEFORE, self.old, "rollout", "start", "Order", "2.0.0", "--from=1.0.0")
-
-        new = self.run_tracker(TODAY, self.redis.url)
-        stopped = qvtctl(TODAY, new, "rollout", "freeze", "Order", "--why=test")["rollout"]
-        self.assertEqual("ROLLOUT_STATE_FROZEN", stopped["state"])
-
-    def test_old_builds_with_one_id_get_their_names(self):
-        for number in "12":
-            qvtctl(BEFORE, self.old, "silo", "register", number, f"--address=host-{number}:1", "--service=orders",
-                   "--build=latest", f"--type=Order={number}.0.0")
-
-        new = self.run_tracker(TODAY, self.redis.url)
-        until(lambda: new.curl("GET", "/v1/services").body.count("latest@") == 2, what="the names")
-        self.assertEqual(["latest proven", "latest untried"], builds(self.old))
-
 
 class Replacement(Case):
     """The procedure of docs/tasks/upgrade-qvt.md, while a silo and a caller of the last release run."""
@@ -207,13 +108,6 @@ class GoingBack(Case, SceneCase):
     def test_with_redis(self):
         self.expect_to_go_back(self.enterContext(RedisServer()).url)
 
-    def test_with_a_sqlite_file_that_todays_tracker_has_migrated(self):
-        for number, build in enumerate((BEFORE, TODAY, BEFORE)):
-            server = self.run_tracker(build, self.sqlite())
-            register(build, server, f"silo-{number}", "1.0.0")
-            self.assertEqual({f"silo-{earlier}" for earlier in range(number + 1)}, found(server))
-            self.assertEqual(0, server.stop())
-
     def test_a_snapshot_of_either_version_is_restored_by_the_other(self):
         for number, (writer, reader) in enumerate(BOTH_WAYS):
             with self.subTest(writer=writer):
@@ -241,7 +135,7 @@ class Crashes(Case):
             tracker = self.run_tracker(build, self.sqlite())
             self.assertEqual(silos, found(tracker))
 
-            # In the second half, today's tracker has a checkpoint in each run.
+            # In the second half, each run has a checkpoint.
             if number >= 8:
                 qvtctl(build, tracker, "policy", "set", f"Type{number}", "--mode", "backward")
             silos.add(f"silo-{number}")
@@ -283,40 +177,6 @@ class SavedCallers(Case):
                 # The reader must not learn of the caller from the counts that trackers exchange.
                 redis.cli("DEL", "{qvt:default}:soft:demand")
                 self.expect_caller(self.run_tracker(reader, redis.url), "front 1.0")
-
-
-class LostStore(Case):
-    def release(self, build, server, name):
-        qvtctl(build, server, "silo", "register", name, f"--address={name}:1", "--service=orders", f"--build={name}")
-        until(lambda: builds(server)[:1] == [f"{name} proven"], what=f"the current build {name}")
-        qvtctl(build, server, "silo", "unregister", name)
-
-    def test_an_old_tracker_reads_the_entry_of_a_loss_and_a_long_list_of_builds(self):
-        redis = self.enterContext(RedisServer())
-        new = self.run_tracker(TODAY, redis.url)
-        silo = {"siloId": "survivor", "address": "survivor", "port": 1}
-        new.curl("POST", "/v1/silos", {"silo": silo, "held": {"incarnation": 7, "storeId": "0" * 32}})
-        qvtctl(TODAY, new, "policy", "set", "--steps=100%:0s")
-        for name in "abcdef":
-            self.release(TODAY, new, name)
-
-        old = self.run_tracker(BEFORE, redis.url)
-        self.assertEqual([f"{name} proven" for name in "fedcba"], builds(old))
-        self.assertIn("the store began empty", old.curl("GET", "/v1/audit").body)
-        qvtctl(BEFORE, new, "status")
-        qvtctl(BEFORE, new, "audit")
-
-    def test_an_old_snapshot_adds_to_a_rebuilt_service(self):
-        old, file = self.run_tracker(BEFORE, "memory"), f"{self.folder}/backup"
-        qvtctl(BEFORE, old, "policy", "set", "--steps=100%:0s")
-        for name in "ab":
-            self.release(BEFORE, old, name)
-        qvtctl(BEFORE, old, "snapshot", "save", file)
-
-        new = self.run_tracker(TODAY, "memory")
-        self.release(TODAY, new, "c")
-        qvtctl(TODAY, new, "snapshot", "restore", file)
-        self.assertEqual([f"{name} proven" for name in "cba"], builds(new))
 
 
 class Votes(Case, VotesCase):

@@ -153,7 +153,7 @@ const SCENES = {
     assert.equal(await page.locator(':target').textContent(), 'At 100 %');
 
     await page.goto('/tasks/upgrade-qvt.html');
-    await follow(page.locator('main'), 'upgrade it to 0.9.0 first');
+    await follow(page.locator('main'), 'upgrade it to 0.10.0 first');
     await see(page.locator('ol > li > pre'), 'git worktree add');
     await screenshot(page, 'list');
   },
