@@ -69,6 +69,8 @@ public sealed class ConfigurationTests
 
     [Theory]
     [InlineData("9.2.1")]
+    [InlineData("10.1.0")]
+    [InlineData("10.2.1")]
     [InlineData("11.0.0")]
     public void OtherReleasesOfOrleansAreRefused(string version) =>
         Assert.Contains(
@@ -81,9 +83,9 @@ public sealed class ConfigurationTests
         );
 
     [Theory]
-    [InlineData("10.0.0")]
-    [InlineData("10.1.0")]
-    public void EachOrleans10IsAdmitted(string version) =>
+    [InlineData("10.2.2")]
+    [InlineData("10.11.0")]
+    public void EachLaterOrleans10IsAdmitted(string version) =>
         Assert.Null(Record.Exception(() => OrleansRelease.Check("Orleans.Runtime", ActorVersion.Parse(version))));
 
     private static QuarkVersionOptions Read(string json)

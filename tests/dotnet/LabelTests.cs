@@ -1,9 +1,3 @@
-using System.Net;
-using Grpc.Core;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Quark.Version.V1;
 
 namespace Tests;
@@ -11,8 +5,6 @@ namespace Tests;
 /// <summary>Finds, picks and routes that ask for labels or prefer a zone.</summary>
 public sealed class LabelTests : TrackerTest
 {
-    private readonly int oldPort = Places.FreePort();
-
     public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
@@ -97,46 +89,6 @@ public sealed class LabelTests : TrackerTest
         );
     }
 
-    [Fact]
-    public async Task AnAnswerThatIgnoresTheLabelsIsRefused()
-    {
-        await using WebApplication old = await StartOldTracker();
-        using var client = new TrackerClient(new() { Endpoints = $"127.0.0.1:{oldPort}", CallTimeout = Wait.Patience });
-        Func<Task>[] calls =
-        [
-            () => Find(client, Asking("gpu")),
-            () => client.PickAsync(Asking("gpu")),
-            () => Routes(client, new() { ActorType = "Order", Labels = { "gpu" } }),
-        ];
-
-        foreach (Func<Task> call in calls)
-        {
-            TrackerException error = await Assert.ThrowsAsync<TrackerException>(call);
-            Assert.Equal(StatusCode.Unimplemented, error.Code);
-            Assert.Contains("the tracker is too old for labels; upgrade qvtd", error.Message);
-        }
-        Assert.Empty(client.Queries.Idle());
-
-        // A zone only orders the silos, so the client accepts an answer that ignores it.
-        await client.PickAsync(new() { ActorType = "Order", PreferredZoneId = "east" });
-    }
-
-    [Fact]
-    public async Task TheClientAsksTheNextTrackerIfOneIgnoresTheLabels()
-    {
-        await using WebApplication old = await StartOldTracker();
-        string endpoints = $"127.0.0.1:{oldPort},{Tracker.Address}";
-
-        // A new client chooses its first tracker at random. The test repeats until a client has begun with the old one.
-        await Wait.Until(async () =>
-        {
-            using var client = new TrackerClient(new() { Endpoints = endpoints, CallTimeout = Wait.Patience });
-            bool beganWithOld = (await Find(client, Asking())).Silos.Count == 0;
-            Assert.Equal(2, (await Find(client, Asking("gpu"))).Silos.Count);
-            return beganWithOld;
-        });
-    }
-
     private static FindCompatibleSilosRequest Asking(params string[] labels) =>
         new()
         {
@@ -159,29 +111,5 @@ public sealed class LabelTests : TrackerTest
         silo.ZoneId = zone;
         silo.Labels.Add(labels.ToDictionary(label => label, _ => ""));
         return Register(silo);
-    }
-
-    /// <summary>Answers each call with an empty message. Like an answer of 0.9.0, it lacks `labels_applied`.</summary>
-    private async Task<WebApplication> StartOldTracker()
-    {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
-        builder
-            .WebHost.UseKestrelCore()
-            .ConfigureKestrel(server =>
-                server.Listen(IPAddress.Loopback, oldPort, port => port.Protocols = HttpProtocols.Http2)
-            );
-
-        WebApplication app = builder.Build();
-        app.Run(async context =>
-        {
-            // gRPC puts one byte of flags and four bytes of length before a message.
-            byte[] emptyMessage = [0, 0, 0, 0, 0];
-            await context.Request.Body.CopyToAsync(Stream.Null);
-            context.Response.ContentType = "application/grpc";
-            await context.Response.Body.WriteAsync(emptyMessage);
-            context.Response.AppendTrailer("grpc-status", "0");
-        });
-        await app.StartAsync();
-        return app;
     }
 }

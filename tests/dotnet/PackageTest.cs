@@ -41,7 +41,7 @@ public abstract class PackageTest : TrackerTest
             .Select(block => block.Groups[1].Value)
             .Single(code => code.Contains(text));
 
-    protected async Task<string> Build(string name, string project, string program, params string[] flags)
+    protected async Task<string> Build(string name, string project, string program)
     {
         string folder = Directory.CreateDirectory($"{Tracker.Folder}/{name}").FullName;
         string cache = (await Child.RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(": ")[1];
@@ -49,16 +49,13 @@ public abstract class PackageTest : TrackerTest
         File.WriteAllText($"{folder}/Program.cs", program.Replace("localhost:7070", Tracker.Address));
         await Child.RunAsync(
             "dotnet",
-            [
-                "build",
-                folder,
-                "--output",
-                $"{folder}/out",
-                $"-p:QVT={Tracker.Folder}",
-                $"-p:RestorePackagesPath={Tracker.Folder}/packages",
-                $"-p:RestoreAdditionalProjectFallbackFolders={cache}",
-                .. flags,
-            ]
+            "build",
+            folder,
+            "--output",
+            $"{folder}/out",
+            $"-p:QVT={Tracker.Folder}",
+            $"-p:RestorePackagesPath={Tracker.Folder}/packages",
+            $"-p:RestoreAdditionalProjectFallbackFolders={cache}"
         );
         return $"{folder}/out/{name}.dll";
     }

@@ -13,7 +13,7 @@ internal sealed class Queries(string cluster) : Interceptor
     private const int MostOfType = 8;
     private const int MostTypes = 4096;
 
-    private readonly object gate = new();
+    private readonly Lock gate = new();
     private readonly Dictionary<string, List<DemandCount>> newestFirst = [];
     private readonly List<string> siloIds = [];
 

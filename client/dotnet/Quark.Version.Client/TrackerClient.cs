@@ -20,7 +20,6 @@ public sealed class TrackerClient : IDisposable
     private readonly TrackerOptions settings;
     private readonly BearerToken token;
     private readonly OwnCluster ownCluster;
-    private readonly LabelCheck labelCheck = new();
 
     /// <summary>Checks the options and reads their files. The first call connects.</summary>
     /// <exception cref="ArgumentException">An option is wrong. The message names it.</exception>
@@ -56,10 +55,6 @@ public sealed class TrackerClient : IDisposable
     /// tracker. All get the same <c>RequestId</c>, so a write acts once. If the answer has an <c>Age</c>, its tracker
     /// is cut from its store, and the next call goes to the next tracker.
     /// </summary>
-    /// <remarks>
-    /// If a tracker is too old for the <c>Labels</c> of a find or of a request for routes, the client asks the next
-    /// one. If all are too old, the exception has the code <c>Unimplemented</c>.
-    /// </remarks>
     /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
     public Task<T> CallAsync<T>(
@@ -134,7 +129,7 @@ public sealed class TrackerClient : IDisposable
 
             async Task AskAsync(CallOptions options)
             {
-                CallInvoker invoker = connection.Channel.Intercept(ownCluster, requestId, Queries, labelCheck);
+                CallInvoker invoker = connection.Channel.Intercept(ownCluster, requestId, Queries);
                 var tracker = new VersionTrackerClient(invoker);
                 using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + timeout));
                 answer = await call.ConfigureAwait(false);

@@ -12,11 +12,11 @@ internal sealed class TrackerEndpoint
     private const int LookUpIntervalMs = 1000;
 
     private readonly Func<string, IPAddress[]> resolve;
-    private readonly object gate;
+    private readonly Lock gate;
     private readonly bool isNumeric;
     private long nextLookUpAtMs;
 
-    public TrackerEndpoint(Uri url, Func<string, IPAddress[]> resolve, object gate)
+    public TrackerEndpoint(Uri url, Func<string, IPAddress[]> resolve, Lock gate)
     {
         Url = url;
         this.resolve = resolve;

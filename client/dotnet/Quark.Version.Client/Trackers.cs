@@ -18,7 +18,7 @@ internal sealed class Trackers : IDisposable
     private const int ShortestRound = 3;
     private static readonly TimeSpan QuickLookUp = TimeSpan.FromMilliseconds(100);
 
-    private readonly object gate = new();
+    private readonly Lock gate = new();
     private readonly TrackerOptions options;
     private readonly ILogger logger;
     private readonly TrackerEndpoint[] endpoints;

@@ -20,12 +20,10 @@ internal sealed class AddressCache(
     IOptions<GrainDirectoryOptions> options
 ) : IGrainDirectoryCache, IAsyncDisposable
 {
-#pragma warning disable CS0618 // Orleans 9.2 and 10.0 call MaximumCacheTTL obsolete. Later releases use it again.
     private readonly IGrainDirectoryCache inner = GrainDirectoryCacheFactory.CreateGrainDirectoryCache(
         services,
         new() { CacheSize = options.Value.CacheSize, MaximumCacheTTL = options.Value.MaximumCacheTTL }
     );
-#pragma warning restore CS0618
 
     private readonly Lazy<IClusterMembershipService> membership = new(
         services.GetRequiredService<IClusterMembershipService>

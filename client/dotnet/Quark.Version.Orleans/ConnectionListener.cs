@@ -25,14 +25,8 @@ internal sealed class ConnectionListener(IServiceProvider services) : LogListene
             return;
         }
 
-        // Older releases of Orleans have a class of their own for the logger of connections.
-        Type? trace = Type.GetType("Orleans.Runtime.Messaging.NetworkingTrace, Orleans.Core");
-        Type service = trace ?? typeof(ILogger<>).MakeGenericType(Connection!);
-        Type logger = trace ?? typeof(Logger<>).MakeGenericType(Connection!);
-        if (HasConstructorWith(logger, typeof(ILoggerFactory)))
-        {
-            services.AddSingleton(service, provider => provider.GetRequiredService<ConnectionListener>().Make(logger));
-        }
+        Type service = typeof(ILogger<>).MakeGenericType(Connection!);
+        services.AddSingleton(service, provider => provider.GetRequiredService<ConnectionListener>().MakeLogger());
     }
 
     protected override void Hear(Exception error, IEnumerable<KeyValuePair<string, object?>> values)
@@ -49,9 +43,9 @@ internal sealed class ConnectionListener(IServiceProvider services) : LogListene
         }
     }
 
-    private object Make(Type logger)
+    private object MakeLogger()
     {
         IsListening = true;
-        return ActivatorUtilities.CreateInstance(Services, logger, this);
+        return ActivatorUtilities.CreateInstance(Services, typeof(Logger<>).MakeGenericType(Connection!), this);
     }
 }

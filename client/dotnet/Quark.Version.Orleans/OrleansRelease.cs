@@ -4,18 +4,14 @@ namespace Quark.Version.Orleans;
 
 /// <summary>Refuses the releases of Orleans with which the package cannot work.</summary>
 /// <remarks>
-/// Orleans 9.1 and older do not give the package the CancellationToken of each call.
+/// Releases before 10.2.2 divide the distributed directory differently, so a mixed cluster could run a grain twice.
+/// <see cref="DirectoryCheck"/> cannot see that.
 /// The next major release may rename the internal calls that the package recognizes by name.
 /// </remarks>
 internal static class OrleansRelease
 {
-#if ORLEANS_9
-    private const string Least = "9.2";
-    private const string Beyond = "10";
-#else
-    private const string Least = "10.0";
+    private const string Least = "10.2.2";
     private const string Beyond = "11";
-#endif
 
     // Microsoft.Orleans.Server has no assembly of its own, but it brings the second one. If an application names an
     // older Server, NuGet raises only the runtime to what this package needs, and says nothing.
@@ -39,7 +35,7 @@ internal static class OrleansRelease
         if (isTooOld || isTooNew)
         {
             throw new NotSupportedException(
-                $"This build of Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, "
+                $"Quark.Version.Orleans needs Orleans {Least} or later, but below {Beyond}, "
                     + $"and {assembly} has the version {version}. "
                     + "Give all Microsoft.Orleans packages of the application the same version"
             );

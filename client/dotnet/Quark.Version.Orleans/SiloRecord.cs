@@ -13,13 +13,6 @@ internal sealed class SiloRecord(
 )
 {
     private const string AddressLabel = "orleans.silo";
-
-    // Without this label, a tracker of 0.9.0 may ignore a new service.
-    private const string ServicesLabel = "orleans.services";
-
-    // Without this label, silos of 0.9.0 do not time first answers apart.
-    private const string FirstAnswersLabel = "orleans.first-answers";
-
     private const string InterfacesLabel = "orleans.interfaces";
     private const int InterfacesInLabel = 32; // the tracker limits both the number of labels and their size
 
@@ -56,14 +49,11 @@ internal sealed class SiloRecord(
         }
 
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
-        silo.Labels[ServicesLabel] = "1";
-        silo.Labels[FirstAnswersLabel] = "1";
 
-        string[][] chunks = [.. Interfaces(classes.All).Chunk(InterfacesInLabel)];
-        for (int index = 0; index < chunks.Length; index++)
+        foreach ((int index, string[] chunk) in Interfaces(classes.All).Chunk(InterfacesInLabel).Index())
         {
             string label = index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}";
-            silo.Labels[label] = string.Join(' ', chunks[index]);
+            silo.Labels[label] = string.Join(' ', chunk);
         }
         return silo;
     }

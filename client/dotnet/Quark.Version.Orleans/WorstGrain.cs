@@ -14,7 +14,7 @@ internal sealed class WorstGrain
     // If more grains than this fail, no single one decides the rollout.
     private const int MostFailingGrains = 1024;
 
-    private readonly object gate = new();
+    private readonly Lock gate = new();
     private volatile Counts counts = new(0);
 
     public void NoteGoodCall(GrainId grain, ulong rollout)
