@@ -110,7 +110,6 @@ class TrackerError extends Error {
    */
   constructor(message, { status = 0, reason = '', isStale = false, isUntrusted = false } = {}) {
     super(message);
-    this.status = status;
     this.reason = reason;
     this.isStale = isStale;
     this.blamesSetup = isUntrusted || [400, 401, 403, 404].includes(status);
@@ -513,8 +512,7 @@ class Silences {
         throw new TrackerError('the tracker is cut off from its store', { isStale: true });
       }
     } catch (/** @type {any} */ error) {
-      const problem = error.status === 404 ? 'the tracker is too old to take reports' : error.message;
-      console.error(`report lost at ${this.#trackers.url}: ${problem}`);
+      console.error(`report lost at ${this.#trackers.url}: ${error.message}`);
       this.#trackers.turn();
     }
   }

@@ -102,7 +102,7 @@ static enum exit_code send_file(struct session *session, const struct invocation
     const struct rpc *rpc = &invocation->command->rpc;
     const apply_policies_request *request = (const void *)invocation->request;
 
-    /* A tracker of 0.9.0 takes a missing `inherits` for false. */
+    /* The preview of the change asks policy_inherits, which takes a missing `inherits` for false. */
     for (size_t i = 0; i < request->n_policies; i++) {
         policy_default_inherits(request->policies[i], true);
     }

@@ -145,21 +145,6 @@ static enum exit_code show_one_policy(const void *message)
     return policy_show_table(&answer->policy, answer->policy != NULL ? 1 : 0, NULL, NULL);
 }
 
-static enum exit_code export_policies(struct session *session, const struct invocation *invocation)
-{
-    const list_policies_response *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
-    if (list == NULL) {
-        return ask_report(session);
-    }
-
-    for (size_t i = 0; i < list->n_policies; i++) {
-        policy_mark_for_export(list->policies[i]);
-    }
-
-    const enum exit_code code = ask_show(session, &invocation->command->rpc, list);
-    return code == EXIT_DONE && session->settings->fail_empty && list->n_policies == 0 ? EXIT_NOT_FOUND : code;
-}
-
 static enum exit_code list_policies(struct session *session, const struct invocation *invocation)
 {
     const list_policies_response *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
@@ -176,10 +161,10 @@ static enum exit_code list_policies(struct session *session, const struct invoca
 
 static enum exit_code run_list(const struct invocation *invocation)
 {
-    if (invocation->settings->watch) {
+    if (invocation->settings->watch || invocation->settings->json) {
         return ask(invocation->settings, &invocation->command->rpc, invocation->request);
     }
-    return session_run(invocation, invocation->settings->json ? export_policies : list_policies);
+    return session_run(invocation, list_policies);
 }
 
 /* A mode that a service only inherits is not ignored, because its actor types inherit it too. */
@@ -196,7 +181,6 @@ static enum exit_code send_get(struct session *session, const struct invocation 
         return ask_report(session);
     }
 
-    policy_mark_for_export(answer->policy);
     if (session->settings->json || answer->policy == NULL || (session->lacks_cluster && output_is_terminal())) {
         return ask_show(session, &invocation->command->rpc, answer);
     }

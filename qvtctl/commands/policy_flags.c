@@ -86,7 +86,9 @@ enum exit_code policy_flags_read(const struct invocation *invocation)
 {
     const set_policy_request *request = (const void *)invocation->request;
     (void)request_field(invocation->memory, invocation->request, "policy.mode");
-    policy_set_inherits(request->policy, true); /* a tracker of 0.9.0 takes a missing value for false */
+
+    /* The preview of the change asks policy_inherits, which takes a missing `inherits` for false. */
+    policy_set_inherits(request->policy, true);
 
     const char *doubt = policy_doubt_name(request->actor_type);
     if (doubt != NULL) {

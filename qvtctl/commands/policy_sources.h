@@ -12,10 +12,6 @@ const list_policies_response *policy_ask_list(struct session *session);
 /* NULL: the list is NULL, or has no such policy. */
 const policy_message *policy_find(const list_policies_response *list, const char *name);
 
-/* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. The answers of
- * a tracker of 0.9.0 leave that out. */
-void policy_mark_for_export(policy_message *policy);
-
 /* Prints a table of all keys with their values and sources. `in_force` is the answer of GetPolicy.
  * ignores_mode: as policy_effect_ignores_mode says of `own`. */
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,

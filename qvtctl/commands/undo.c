@@ -74,7 +74,6 @@ static void add_to_file(struct service_lookup *lookup, list_policies_response *f
     *copy = *old;
     copy->etag = policy_effect_ignores_mode(lookup, old) ? old->etag : command_or_empty(NULL);
     copy->mod_revision = 0;
-    policy_mark_for_export(copy);
 
     *(policy_message **)request_field(memory, &file->base, "policies").member = copy;
 }

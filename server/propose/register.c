@@ -73,21 +73,6 @@ static qvt_status validate_instance(const struct registration *registration, qvt
                            len, INSTANCE_ID_LEN);
 }
 
-/* A record of 0.9.0 may have brackets around an IPv4 address or a name. Callers reach such a silo, because finds leave
- * the brackets out. So the silo may keep that address. */
-static qvt_status validate_silo_address(const struct registration *registration, const struct draft *draft)
-{
-    qvt_slice address = qvt_slice_text(registration->next.asked->address);
-    const qvt_slice bare = address_without_brackets(address);
-    if (bare.len < address.len) {
-        const struct silo_view *before = batch_silo(draft->batch, registration->silo_id);
-        if (before != NULL && qvt_slice_equal(silo_view_stored_address(before), address)) {
-            address = bare;
-        }
-    }
-    return validate_address(address, "silo.address", draft->error);
-}
-
 /* Validates the silo's port, status, scheduling, lease and labels. Sets next->lease_ttl_ms. */
 static qvt_status validate_silo_fields(struct new_silo *next, const struct cluster_limits *limits, qvt_error *error)
 {
@@ -115,7 +100,7 @@ static qvt_status validate_request(struct registration *registration, struct dra
     QVT_TRY(validate_instance(registration, error));
     /* Homes may refuse the list of earlier processes that the request reports as ended. */
     QVT_TRY(homes_validate_ended_instances(registration->request, registration->instance_id, error));
-    QVT_TRY(validate_silo_address(registration, draft));
+    QVT_TRY(validate_address(qvt_slice_text(next->asked->address), "silo.address", error));
     QVT_TRY(validate_silo_fields(next, limits, error));
 
     /* If the silo names a service, services may refuse what it says of builds, and set missing versions to 0. */

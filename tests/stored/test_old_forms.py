@@ -41,6 +41,14 @@ class OnEachStore:
         self.assertEqual({"ipv6", "successor", "ipv4", "garbled"}, set(offered(self.server)))
         self.assertEqual(first, offered(self.server)["ipv6"])
 
+    def test_a_silo_with_brackets_around_ipv4_must_register_without_them(self):
+        silo = {"siloId": "ipv4", "address": "[10.0.0.5]", "port": 9000}
+        self.assertEqual(400, self.server.curl("POST", "/v1/silos", {"silo": silo}).status)
+
+        first = offered(self.server)["ipv4"]
+        scene.register(self.server, "ipv4", "Order", "1.0.0", {"address": "10.0.0.5"})
+        self.assertEqual(first, offered(self.server)["ipv4"])
+
     def test_an_export_says_that_the_policy_inherits_nothing(self):
         exported = self.ask_json("policy", "list")
         self.assertIs(False, listed_policy(exported, "shop")["inherits"])

@@ -42,8 +42,7 @@ class VotesCase(redis_harness.TestCase, DrainCase):
         self.reports = itertools.count(1)
         self.register(self.server, "old", service="Order", buildId="old")
         until(lambda: self.ask("GET", "/v1/services")["services"])
-        # With `inherits`, a tracker of 0.9.0 stores the same policy as today's.
-        self.ask("PUT", f"{TYPE}/policy", {"policy": {"inherits": True, "rollout": {"steps": steps, **policy}}})
+        self.ask("PUT", f"{TYPE}/policy", {"policy": {"rollout": {"steps": steps, **policy}}})
         self.assertNotIn("wantsVotes", self.beat("old", calls))
         self.register(self.server, "new", service="Order", buildId="new")
         until(lambda: self.server.curl("GET", f"{TYPE}/rollout").status == 200)

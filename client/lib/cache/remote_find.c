@@ -55,10 +55,6 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
     QVT_TRY(decode_message(answer, &silo_list->arena, quark_version_v1_FindCompatibleSilosResponse_fields, &response,
                            error));
 
-    if (find_has_text(remote_find->asked->request.labels) && !response.labels_applied) {
-        return qvt_error_set(error, QVT_UNIMPLEMENTED, NULL, "the tracker is too old for labels; upgrade qvtd");
-    }
-
     QVT_TRY(decode_list_flatten(&silos, &silo_list->arena, sizeof(qvt_found_silo), &array));
     silo_list->silos = array;
     silo_list->count = silos.count;

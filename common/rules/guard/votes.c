@@ -84,7 +84,7 @@ static bool are_slots_equal(struct votes_slot a, struct votes_slot b)
 
 /* ---- a slot between trackers ---- */
 
-/* Trackers of 0.9.0 read these bytes, so their layout is fixed.
+/* During an upgrade, trackers of two releases exchange these bytes, so their layout is fixed.
  *
  * The number takes the lower 10 bits of its two bytes. The byte of the kinds has the answers up to EMPTY, and two
  * flags. Answers that the contract gets after NOT_REDIRECTED take the 6 bits above the number, which all releases

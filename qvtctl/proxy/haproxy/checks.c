@@ -180,7 +180,7 @@ static qvt_status add_open_requests(struct worker *worker, struct roster *roster
 }
 
 /* A trial's request may have ended since it was counted, so the table of [trials_table] keeps its row a little longer.
- * A configuration from before 0.9.0 may lack that table, and the answer then has no rows. */
+ * An old configuration that a user has saved may lack that table, and the answer then has no rows. */
 static qvt_status leave_out_trials(struct worker *worker, struct roster *roster, qvt_error *error)
 {
     QVT_TRY(haproxy_ask(&worker->socket, error, "show table %s" HAPROXY_PROBES, worker->config->backend));

@@ -22,7 +22,7 @@ struct worker;
  * the detour now. Pure. */
 bool drop_detector_update(struct drop_detector *detector, int64_t reading, bool has_rollout, int64_t now_ms);
 
-/* Reads the backend's counters, and turns the detour on or off. A configuration from before 0.9.0 may ignore that.
+/* Reads the backend's counters, and turns the detour on or off. An old saved configuration may ignore that.
  * If the silos speak HTTP/2, it counts their drops instead. Call it right after checks_update_health.
  * The errors are those of socket.h. */
 QVT_MUST_CHECK qvt_status drop_detector_poll(struct worker *worker, const struct proxy_plan *plan,

@@ -68,7 +68,7 @@ static qvt_status read_filter(struct filter *filter, const list_audit_entries_re
     return QVT_OK;
 }
 
-/* Without filters this is 0, as in the page tokens of a tracker of 0.9.0. */
+/* Without filters this is 0. Do not change it, because a page token may come from a tracker of another release. */
 static uint64_t hash_filter(const struct filter *filter)
 {
     uint64_t times =

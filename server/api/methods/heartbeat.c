@@ -120,7 +120,6 @@ static struct encoder encode_answer(const struct heartbeat_call *call, const str
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
 
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_WANTS_VOTES, wants_votes);
-    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_READS_FIRST_TIMES, true);
     answer_drain(&encoder, call, heartbeat->silo);
 
     /* A tracker that cannot reach its store sends no claim, because it may know less than the silo. */

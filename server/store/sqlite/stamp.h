@@ -3,8 +3,7 @@
  * The first transaction after a checkpoint writes a new stamp, and names the file's stamp as its parent. Only a
  * checkpoint changes the file. So the file itself always has the stamp of its log, or the parent of that stamp.
  *
- * Trackers of 0.9.0 leave the table as it is, so this also holds after they have used the file. Private to this folder.
- * The functions block. */
+ * Private to this folder. The functions block. */
 #ifndef QVT_SERVER_STORE_SQLITE_STAMP_H
 #define QVT_SERVER_STORE_SQLITE_STAMP_H
 
@@ -44,7 +43,7 @@ QVT_MUST_CHECK qvt_status sqlite_stamps_write(struct sqlite_stamps *stamps, cons
 /* Call this after each checkpoint, even a failed one. */
 void sqlite_stamps_note_checkpoint(struct sqlite_stamps *stamps, bool has_succeeded);
 
-/* Whether neither the file nor its log has a stamp. That is so if only 0.9.0 or earlier has written them. */
+/* Whether neither the file nor its log has a stamp. That is so if they were stored by 0.9.0 or earlier. */
 bool sqlite_stamps_are_missing(const struct sqlite_stamps *stamps);
 
 /* Whether the file had a stamp, and now has neither of the two. False if the file cannot be read. */

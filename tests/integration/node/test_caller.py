@@ -283,17 +283,17 @@ class MockTrackers:
 
     def test_a_lost_report_is_not_repeated_and_the_next_one_goes_to_the_next_tracker(self):
         routes = routes_to("gone", "refusing")
-        old = MockTracker(give(routes, report_answer=refusal(404)))
+        refusing = MockTracker(give(routes, report_answer=refusal(429)))
         hung = MockTracker(trickle)
         good = MockTracker(give(routes))
-        self.start_caller(urls=[old.url, hung.url, good.url], QVT_CLUSTER="shop")
+        self.start_caller(urls=[refusing.url, hung.url, good.url], QVT_CLUSTER="shop")
         harness.until(lambda: len(good.reports()) >= 2, what="two reports")
 
-        reports = old.reports() + hung.reports() + good.reports()[:2]
+        reports = refusing.reports() + hung.reports() + good.reports()[:2]
         same = {"cluster": "shop", "callerId": reports[0]["callerId"], "silent": [str(2**60 + 1)], "answered": [str(2**60 + 2)]}
         self.assertEqual([1, 2, 3, 4], [report.pop("report") for report in reports])
         self.assertEqual([same] * 3, reports[1:])
-        self.assertIn(f"report lost at {old.url}: the tracker is too old to take reports", self.errors.read_text())
+        self.assertIn(f"report lost at {refusing.url}: ", self.errors.read_text())
 
     def test_a_call_waits_for_a_move_and_then_tries_the_old_home(self):
         tracker = MockTracker(give(routes_to("old-home", moving=True)))

@@ -113,6 +113,8 @@ class Settings(ApplyCase):
         self.assertIn('"steps"', self.refused(REFUSED, "policies: [{rollout: {zeroKeys: steps}}]"))
         rollout = {"actorTypes": [{"actorType": "Cart"}], "targetVersion": "2.0.0", "stepTime": "-1s"}
         self.assertIn("must not be negative", self.server.curl("POST", "/v1/rollouts", {"rollout": rollout}).json["message"])
+        rollout |= {"stepTime": "1s", "steps": [{}]}
+        self.assertIn("a step has 0.01% to 100%", self.server.curl("POST", "/v1/rollouts", {"rollout": rollout}).json["message"])
 
 
 if __name__ == "__main__":

@@ -12,7 +12,6 @@ enum {
     ACKS_FIELD_REVISION = 1,
     ACKS_FIELD_FOUND_US = 2,
     ACKS_FIELD_LEFT_US = 3,
-    ACKS_FIELD_KNOWS_OVERFLOW = 4,
 };
 
 /* quark.tracker.v1.Baseline */

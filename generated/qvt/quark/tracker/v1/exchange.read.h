@@ -29,8 +29,6 @@ struct acks_fields {
     bool has_found_us;
     int64_t left_us;
     bool has_left_us;
-    bool knows_overflow;
-    bool has_knows_overflow;
 };
 
 static inline bool acks_read(struct acks_fields *out, qvt_slice bytes)
@@ -56,12 +54,6 @@ static inline bool acks_read(struct acks_fields *out, qvt_slice bytes)
             if (field.type == WIRE_VARINT) {
                 out->left_us = (int64_t)field.value;
                 out->has_left_us = true;
-            }
-            break;
-        case ACKS_FIELD_KNOWS_OVERFLOW:
-            if (field.type == WIRE_VARINT) {
-                out->knows_overflow = (bool)field.value;
-                out->has_knows_overflow = true;
             }
             break;
         default: break;

@@ -193,7 +193,6 @@ static const struct json_field quark_version_v1_heartbeat_response_fields[] = {
     {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
     {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
     {"wantsVotes", ",\"wantsVotes\":", NULL, NULL},
-    {"readsFirstTimes", ",\"readsFirstTimes\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_heartbeat_response_json_type = {
     &quark__version__v1__heartbeat_response__descriptor, quark_version_v1_heartbeat_response_fields, false, NULL, NULL};
