@@ -182,7 +182,6 @@ struct loss_search {
     struct writes known; /* the last write to each value of the old mirror, lost or not */
 };
 
-/* A tracker of 0.9.0 puts all entries into an emptied store, but not all writes. So a copy there proves nothing. */
 static bool lacks_entry_of(const struct loss_view *loss, const struct value_write *write)
 {
     if (image_kind(write->origin) != RECORD_KIND_AUDIT) {
@@ -190,7 +189,7 @@ static bool lacks_entry_of(const struct loss_view *loss, const struct value_writ
     }
 
     const struct audit_view entry = audit_view(write->origin);
-    return loss_lacks_entry(loss, &entry) || (loss->was_emptied && loss_has_copy(loss, &entry));
+    return loss_lacks_entry(loss, &entry);
 }
 
 /* Whether the store lacks the cordon or the drain of a silo. A refill has no silos, so the store may have the audit
