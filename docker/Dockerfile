@@ -10,7 +10,8 @@ COPY tools/packaging/debian-packages.txt tools/packaging/packages.sh tools/packa
 RUN apt-get update \
     && tools/packaging/packages.sh build | xargs apt-get install -y -q --no-install-recommends ca-certificates
 COPY . .
-RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
+# All programs and libraries are stripped, so the compiler need not write debug information.
+RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 \
     && cmake --build /build --target qvtd qvtctl hello_silo example_silo orders_silo orders_caller \
     && mkdir -p /image/usr/bin /qvtctl/usr/bin /qvtctl/usr/share/doc /silo/usr/bin /silo/usr/lib \
     && install -D -m 0644 docker/compose.qvt.yaml /image/usr/share/qvt/compose.qvt.yaml \
