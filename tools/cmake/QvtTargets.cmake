@@ -16,9 +16,11 @@
 #       QVT_LIB_DIR (lib/), QVT_TEST_BIN_DIR and QVT_SOURCE_DIR in its environment.
 #       A quick test lists the programs that it runs in NEEDS. With MAY_SKIP, the exit code 77 means that it cannot run here.
 #
-#   qvt_test_cost(<test> <seconds> [PROCESSORS <count>])
+#   qvt_test_cost(<test> <seconds> [BUSY | PROCESSORS <count>])
 #       For a slow or heavy test of the current folder. CTest starts the tests with the most seconds first.
-#       The test takes the places of <count> ordinary tests. An ordinary test uses up to about 0.4 cores.
+#       An ordinary test uses a quarter of a core on average. A BUSY test uses half a core or more, so only one such test runs
+#       at a time, beside the ordinary ones. With PROCESSORS, the test takes the places of <count> ordinary tests. Use that
+#       only in the soak, because CTest leaves such tests to the end of a run, where they find enough free places.
 #
 #   qvt_fuzz(<name> SOURCES <file>... [LINK <target>...])
 #       A target that defines LLVMFuzzerTestOneInput. The fuzz preset makes fuzz_<name> of it; every other build a
@@ -26,10 +28,11 @@
 #
 # These labels say when a test runs:
 #
-#   quick    in `./dev test`. This is the default. The target quick_tests builds what these tests need.
-#   long     in CI and `./dev test --all`. This is the default for a test with the label `integration`, `conformance` or `slow`.
-#   soak     in `./dev soak`, and not in CI. If the test also has the label `long`, `./dev test --all` runs it too.
-#   lint     in `./dev lint`
+#   quick      in `./dev test`. This is the default. The target quick_tests builds what these tests need.
+#   long       in CI and `./dev test --all`. This is the default for a test with the label `integration`, `conformance` or `slow`.
+#   optimised  as `long`, but the test needs other builds: see tests/optimised.
+#   soak       in `./dev soak`, and not in CI. If the test also has the label `long`, `./dev test --all` runs it too.
+#   lint       in `./dev lint`
 #
 # The target long_tests builds the CUnit programs and the NEEDS of all tests that are not quick.
 # docs/internals/testing.md lists the other labels. The tests of a folder also get the labels in QVT_FOLDER_LABELS.
@@ -91,19 +94,24 @@ function(qvt_program name)
     if(arg_INSTALL)
         install(TARGETS ${name} RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")
     endif()
+
+    # The tests start the installed programs thousands of times. With these flags, a start takes a third less CPU time.
+    if(arg_INSTALL AND QVT_SANITIZE STREQUAL "address,undefined" AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+        target_link_options(${name} PRIVATE -no-pie -static-libasan -static-libubsan)
+    endif()
 endfunction()
 
 # ARGN has the targets that the test needs.
 function(qvt_set_test_properties name labels timeout)
     list(APPEND labels ${QVT_FOLDER_LABELS})
-    if(NOT labels MATCHES "(^|;)(quick|long|soak|lint)(;|$)")
+    if(NOT labels MATCHES "(^|;)(quick|long|optimised|soak|lint)(;|$)")
         if(labels MATCHES "(^|;)(integration|conformance|slow)(;|$)")
             list(APPEND labels long)
         else()
             list(APPEND labels quick)
         endif()
     endif()
-    if(labels MATCHES "(^|;)(long|soak)(;|$)" AND NOT "computing" IN_LIST labels)
+    if(labels MATCHES "(^|;)(long|optimised|soak)(;|$)" AND NOT "computing" IN_LIST labels)
         list(APPEND labels waiting)
     endif()
 
@@ -154,7 +162,11 @@ function(qvt_script_test name)
 endfunction()
 
 function(qvt_test_cost name seconds)
-    set_tests_properties(${name} PROPERTIES COST ${seconds} ${ARGN})
+    cmake_parse_arguments(PARSE_ARGV 2 arg "BUSY" "" "")
+    set_tests_properties(${name} PROPERTIES COST ${seconds} ${arg_UNPARSED_ARGUMENTS})
+    if(arg_BUSY)
+        set_tests_properties(${name} PROPERTIES RESOURCE_LOCK busy_core)
+    endif()
 endfunction()
 
 # Adds a label to tests of the current folder that exist already.

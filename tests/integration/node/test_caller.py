@@ -432,10 +432,14 @@ class Python(Homes, Faults, LostStores, Reports, MockTrackers, Setup, CallerCase
     script_name = "main.py"
 
 
-class Node(Homes, Faults, LostStores, Reports, MockTrackers, Setup, CallerCase):
+class Node(MockTrackers, Setup, CallerCase):
     program = NODE_CALLER
     language = "js"
     script_name = "main.mjs"
+
+
+class NodeUnderFaults(Homes, Faults, LostStores, Reports, CallerCase):
+    program = NODE_CALLER
 
 
 class Page(manual.Reader):

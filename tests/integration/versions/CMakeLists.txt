@@ -5,12 +5,15 @@ foreach(program IN ITEMS caller silo)
 endforeach()
 
 set(play ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/play.py")
-qvt_script_test(integration_versions_main COMMAND ${play} "[.]Main" LABELS integration slow TIMEOUT 1200)
+
+# Two files have no class MainOnRedis. CI plays their class Main.
+qvt_script_test(integration_versions_main COMMAND ${play} "[.]MainOnRedis|story_(at_random|manual)[.]Main"
+    LABELS integration slow TIMEOUT 1200)
 qvt_script_test(integration_versions_all COMMAND ${play} "[.](?!Drawn)[A-Z]" LABELS integration soak versions TIMEOUT 2400)
 qvt_script_test(integration_versions_drawn COMMAND ${play} "[.]Drawn" LABELS integration soak versions TIMEOUT 5400)
 
 # play.py runs twelve stories at once.
-qvt_test_cost(integration_versions_main 140 PROCESSORS 3)
+qvt_test_cost(integration_versions_main 80 BUSY)
 qvt_test_cost(integration_versions_all 900 PROCESSORS 5)
 qvt_test_cost(integration_versions_drawn 1800 PROCESSORS 5)
 
@@ -20,7 +23,7 @@ qvt_test_cost(integration_incidents 330 PROCESSORS 5)
 
 set(play_language ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py")
 qvt_script_test(integration_languages_python COMMAND ${play_language} python LABELS integration slow TIMEOUT 900)
-qvt_test_cost(integration_languages_python 70)
+qvt_test_cost(integration_languages_python 50)
 qvt_script_test(integration_languages_node COMMAND ${play_language} node LABELS integration long soak TIMEOUT 900)
 
 # These two compile their examples first.
