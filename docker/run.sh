@@ -3,7 +3,8 @@
 # usage: run.sh COMMAND
 #   build            builds the images
 #   build-for-tests  builds the images with the tag of the tests, and installs their Compose
-#   test-recipes     runs the tests that CI has: the image, the recipe for C silos, and a release of a web service
+#   test-recipes     runs the tests that CI has: the image, the recipe for C silos, and a release of a web service.
+#                    It builds no image, so run build-for-tests first
 #   test             runs all short tests, also those of Kubernetes
 #   soak             runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release
 #   soak-compose     runs the long stories of releases with Compose
@@ -39,7 +40,6 @@ build() {
 }
 
 build_all() {
-    QVT_BASE=$(docker/base.sh)
     build server qvt
     build silo qvt-silo
     build sdk qvt-sdk
@@ -72,9 +72,14 @@ install_compose() {
 }
 
 # The user's own images stay as they are, because the tests have a tag of their own.
-build_for_tests() {
+prepare_tests() {
     export QVT_TAG=test QVT_COMPOSE=$compose
     install_compose
+    QVT_BASE=$(docker/base.sh)
+}
+
+build_for_tests() {
+    prepare_tests
     build_all
 }
 
@@ -172,6 +177,7 @@ run_files_of() {
 case ${1-} in
 build)
     export QVT_TAG=${QVT_TAG:-latest}
+    QVT_BASE=$(docker/base.sh)
     build_all
     ;;
 build-for-tests) build_for_tests ;;
@@ -185,7 +191,11 @@ soak)
     install_kubernetes
     run_files_of "$1"
     ;;
-test-recipes | soak-compose)
+test-recipes)
+    prepare_tests
+    run_files_of "$1"
+    ;;
+soak-compose)
     build_for_tests
     run_files_of "$1"
     ;;

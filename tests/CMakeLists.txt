@@ -37,6 +37,7 @@ set(suites
     model
     integration
     stored
+    optimised
     fuzz
 )
 foreach(suite IN LISTS suites)

@@ -190,7 +190,8 @@ soak_releases() {
     require build-release build release
     check stored-data test_optimised ../stored/test_stored.py
     check stored-old-forms test_optimised ../stored/test_old_forms.py
-    test_last_release
+    check last-release-trackers test_optimised before/test_trackers.py
+    check last-release-clients test_optimised before/test_clients.py
     check last-release-demos test_optimised before/test_demos.py
     dotnet_suite last-release-orleans last-release
 }

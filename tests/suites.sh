@@ -1,8 +1,8 @@
 # The groups of checks that .ci/run, `./dev test --all` and the soak share. ./dev lends this file its functions.
-# Only builds run in the background, and they end before any test begins, because a compiler would disturb tests with real time.
+# Builds that run in the background end before any test begins, because a compiler would disturb tests with real time.
 # shellcheck shell=bash disable=SC2154 # ./dev sets the variables
 
-# Most tests of whole programs wait, so several share a core. A test that needs more declares PROCESSORS.
+# Most tests of whole programs wait, so several share a core. A test that needs more says so with qvt_test_cost.
 places=$((jobs * 5 / 2))
 
 # ---- builds
@@ -12,6 +12,11 @@ install_node_modules() {
     for name in console node semver web_programs; do
         npm_install "$root/tests/integration/$name"
     done
+}
+
+install_for_ci() {
+    require node check_node
+    require install install_for_long_tests docker
 }
 
 # This leaves out the programs of the unit tests.
@@ -27,15 +32,18 @@ build_tsan() {
         examples/all tests/unit/client/lib/all tests/unit/rpc/call/all tests/integration/libqvt/all hooked_host
 }
 
-build_for_ci() {
-    require node check_node
-    require install install_for_long_tests docker
+# Importing this module builds the last release.
+build_last_release() { test_optimised before/releases.py; }
 
+# build_optimised_beside COMMAND...: builds what the tests with the label `optimised` need, and runs the command meanwhile
+build_optimised_beside() {
     # These two leave a core idle for most of their time.
     in_background check build-images in_docker build-for-tests
     in_background check build-dotnet "$dotnet" build
-    build_long_tests
+
+    "$@"
     require build-release build release
+    check build-last-release build_last_release
     wait_for_background
 }
 
@@ -61,12 +69,6 @@ test_unsanitized() {
     done
 }
 
-# The first of these tests builds the last release.
-test_last_release() {
-    check last-release-trackers test_optimised before/test_trackers.py
-    check last-release-clients test_optimised before/test_clients.py
-}
-
 # The archive is tested on this machine. The packages are tested in a Debian of their own, which has nothing else installed.
 test_packages() {
     install_packages package package-test musl
@@ -78,15 +80,14 @@ test_packages() {
 
 # The checks of `./dev test --all`.
 all_checks() {
-    build_for_ci
+    install_for_ci
+    build_optimised_beside build_long_tests
     require build-all build asan -k 0
     suite quick-tests asan -L quick
-    test_long long -L long
+    test_long long -L 'long|optimised' -E docker_recipes # the check `docker` runs these files too
     test_products
     test_unsanitized
-    test_last_release
 
-    dotnet_suite dotnet-tests test
     dotnet_suite dotnet-slow-tests test-slow
     check docker in_docker test
     test_packages

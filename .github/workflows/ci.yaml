@@ -14,7 +14,11 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, debian, sanitized, optimised]
     uses: ./.github/workflows/debian.yaml
     with:
-      name: ci
-      command: .ci/run
+      name: ${{ matrix.part }}
+      command: .ci/run ${{ matrix.part }}

@@ -22,17 +22,17 @@ jobs:
         run: |
           apt-get update
           apt-get install -y --no-install-recommends bzip2 ca-certificates curl git libatomic1 libicu72
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests build earlier releases
           persist-credentials: false
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: mamba-org/setup-micromamba@v2 # for programs that Debian lacks, such as the control plane of Kubernetes
+      - uses: mamba-org/setup-micromamba@v3 # for programs that Debian lacks, such as the control plane of Kubernetes
       - name: Run ${{ inputs.command }}
         env:
           QVT_SEED: ${{ inputs.seed }}
@@ -41,7 +41,7 @@ jobs:
           PATH=$(dirname "$MAMBA_EXE"):$PATH ${{ inputs.command }}
       - name: Keep the logs, and the inputs that fuzzing has found
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ inputs.name }}
           path: |

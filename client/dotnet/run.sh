@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh build | pack | format | lint | test | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]
+# usage: run.sh build | pack | format | lint | test | test-built | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -35,11 +35,17 @@ csharpier() {
     git ls-files -co --exclude-standard '*.cs' | grep -vxF -f <(git ls-files --deleted) | xargs -d '\n' dotnet csharpier "$1"
 }
 
+quick='Length!=slow&Length!=soak&Length!=release'
+
 # $1: which tests
-run_tests() {
-    build "$here/qvt.slnx"
+run_built_tests() {
     dotnet test "$root/build/dotnet/bin/Tests/release/Tests.dll" --filter "$1" --logger 'console;verbosity=detailed' \
         --results-directory "$root/build/dotnet/results" -- RunConfiguration.TreatNoTestsAsError=true
+}
+
+run_tests() {
+    build "$here/qvt.slnx"
+    run_built_tests "$1"
 }
 
 # $1: which cells of the table of failures. Each cell has three .NET processes.
@@ -55,8 +61,9 @@ pack)
     ;;
 format) csharpier format ;;
 lint) csharpier check ;; # The rules of style and the analyzers run in every build, where their warnings are errors.
-test) run_tests 'Length!=slow&Length!=soak&Length!=release' ;;
-test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak&Length!=release' ;;
+test) run_tests "$quick" ;;
+test-built) run_built_tests "$quick" ;; # It starts no compiler, so other tests can run beside it.
+test-oldest) UseOldestOrleans=true run_tests "$quick" ;;
 test-slow)
     run_tests Length=slow
     prove_cells Orleans.test_unreadable_request
@@ -79,7 +86,7 @@ demo)
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 build | pack | format | lint | test | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
+    echo "usage: $0 build | pack | format | lint | test | test-built | test-slow | test-oldest | soak | last-release | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
     exit 2
     ;;
 esac

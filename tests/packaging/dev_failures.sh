@@ -104,26 +104,50 @@ diff <(cut -d' ' -f1 "$work/out") <(sed -n 's/^soak_\([a-z0-9]*\)().*/\1/p' test
 ! ./dev soak fuzz fuss >"$work/out" 2>&1 || fail "the soak took an unknown part"
 says "no part 'fuss'"
 
-# in_ci SECONDS: runs .ci/run with fails_once as ./dev, and with the sample as its long tests. The builds seem to take that long.
+# in_ci SECONDS [PART]: runs .ci/run with a stand-in for ./dev, and with the sample as its long tests.
+# The builds seem to take that long.
 in_ci() {
-    bash -c 'source .ci/run; root=$0 dotnet=true build_seconds=$1
-        build_for_ci() { SECONDS=$((SECONDS + build_seconds)); }
+    bash -c 'source .ci/run; root=$0 build_seconds=$1
+        install_packages() { :; }
+        install_for_ci() { :; }
+        build_optimised_beside() { SECONDS=$((SECONDS + build_seconds)); }
         test_long() { suite long sample -R good; }
-        test_products() { :; }
-        test_optimised() { :; }
-        in_docker() { seq -f "ok    file (%g s)" 100 130; echo "  Passed Tests.Slow(a: 1) [3 m 5 s]"; }
-        run_ci' "$work" "$1" >"$work/out" 2>&1
+        print_times() { seq -f "ok    file (%g s)" 100 130; echo "  Passed Tests.Slow(a: 1) [3 m 5 s]"; }
+        test_products() { check products print_times; }
+        run_ci "${@:2}"' "$work" "$@" >"$work/out" 2>&1
 }
 
-cp "$work/fails_once" "$work/dev"
-rm "$work/seeds"
-! in_ci 0 || fail "CI passed although its first check failed"
-says '^ *[0-9]* s  ok    docker-recipes$'
+# The stand-in fails the command that the file `broken` names.
+cat >"$work/dev" <<SH
+#!/bin/sh
+[ "\$1" != "\$(cat "$work/broken")" ]
+SH
+chmod +x "$work/dev"
+
+echo fresh >"$work/broken"
+! in_ci 0 || fail "CI passed although the bare Debian failed"
+says '^FAIL  debian-13 '
+
+echo lint >"$work/broken"
+! in_ci 0 lint || fail "a part of CI passed although its check failed"
+! in_ci 0 || fail "CI passed although the lint failed"
+says '^ *[0-9]* s  ok    long$'
 tail -n 2 "$work/out" | grep -q '^FAIL  linters ' || fail "CI does not end with the check that failed"
 ! grep -q '^warning' "$work/out" || fail "CI warns of a quick run"
 
+echo nothing >"$work/broken"
 in_ci 3600 || fail "CI failed because it was slow"
-says '^warning: the aim is 45 minutes'
-says '^   185 s  Tests.Slow(a: 1), in docker-recipes$'
+says '^warning: the aim is 35 minutes'
+says '^   185 s  Tests.Slow(a: 1), in products$'
 says '^   112 s  file, in '
 [ "$(grep -c ' s  .*, in ' "$work/out")" = 20 ] || fail "CI does not list twenty tests"
+
+in_ci 0 debian || fail "a good part of CI failed"
+says '^ok    debian-13 '
+says '^checks: 1 passed, 0 failed$'
+
+! in_ci 0 lint debian || fail "CI took two parts"
+! in_ci 0 lin || fail "CI took an unknown part"
+
+# The error lists the parts, and the workflow must have a job for each.
+says "the parts are: $(sed -n 's/^ *part: \[\(.*\)\]$/\1/p' .github/workflows/ci.yaml | tr -d ,)$"

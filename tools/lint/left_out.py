@@ -19,8 +19,8 @@ from python_tests import Module, has_tests, read_modules
 DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py")
 # These files print figures, and a person runs them.
 MEASUREMENTS = ("measure_*.py",)
-# These commands of client/dotnet/run.sh divide the tests in C# among them.
-DOTNET_SUITES = ("test", "test-slow", "soak", "last-release")
+# These commands of client/dotnet/run.sh divide the tests in C# among them. CTest runs the quick ones.
+DOTNET_SUITES = ("test-slow", "soak", "last-release")
 # An argument with which unittest runs only some tests.
 CHOICE = re.compile(r"[A-Z]\w*(\.test\w*)?|-k|--except")
 
@@ -51,6 +51,12 @@ def check_plan(plan: Plan, test_all: Plan, build: Path) -> Iterator[str]:
     for suite in DOTNET_SUITES:
         if not any(command.endswith(f"dotnet/run.sh {suite}") for command in plan.commands):
             yield f"neither CI nor the soak runs `client/dotnet/run.sh {suite}`"
+
+
+def check_jobs(whole: Plan, jobs: Plan) -> Iterator[str]:
+    """The parts of CI must add up to its whole run."""
+    for name in sorted((whole.checks ^ jobs.checks) | {test for _, test in whole.tests ^ jobs.tests}):
+        yield f".ci/run has {name} either only in its whole run or only in a part; add it to both"
 
 
 def check_runs(module: Module, runs: list[list[str]]) -> Iterator[str]:
@@ -124,7 +130,11 @@ def main() -> int:
 
     root, build = Path(__file__).resolve().parents[2], Path(sys.argv[1])
     plan = read_plan(build, "ci", "soak")
-    faults = [*check_plan(plan, read_plan(build, "all"), build), *check_python(root, build, plan)]
+    faults = [
+        *check_plan(plan, read_plan(build, "all"), build),
+        *check_jobs(read_plan(build, "ci"), read_plan(build, "jobs")),
+        *check_python(root, build, plan),
+    ]
     print("\n".join(faults) or "left_out: CI or the soak runs each test")
     return 1 if faults else 0
 

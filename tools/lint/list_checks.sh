@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lists what CI, the soak or `./dev test --all` would run, for left_out.py. It calls their real functions, but runs no check.
-# usage: list_checks.sh ci|soak|all
-# Each line is one of these:
+# usage: list_checks.sh ci|jobs|soak|all
+# `jobs` lists the parts of CI one by one, as the workflow runs them. Each line is one of these:
 #   suite PRESET CTEST-ARGUMENT...
 #   check NAME COMMAND...
 
@@ -39,12 +39,17 @@ check() {
 }
 
 case ${1-} in
-ci) ci_checks ;;
+ci) ci_all ;;
+jobs)
+    for part in "${ci_parts[@]}"; do
+        "ci_$part"
+    done
+    ;;
 all) all_checks ;;
 soak)
     for part in $(part_names); do
         "soak_$part"
     done
     ;;
-*) die "usage: list_checks.sh ci|soak|all" ;;
+*) die "usage: list_checks.sh ci|jobs|soak|all" ;;
 esac

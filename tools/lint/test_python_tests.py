@@ -71,8 +71,8 @@ class Plans(Scratch):
         self.expect("runs cart of the preset tsan", "runs the check musl")
 
     def test_missing_suite_of_dotnet_is_found(self) -> None:
-        self.lines.remove("check dotnet dotnet/run.sh test")
-        self.expect("run.sh test`")
+        self.lines.remove("check dotnet dotnet/run.sh soak")
+        self.expect("run.sh soak`")
 
 
 class LeftOut(Scratch):
@@ -118,6 +118,13 @@ class LeftOut(Scratch):
 
         self.plan += f"check cart python3 {FILE} build\n"
         self.expect()
+
+    def test_check_that_only_the_whole_run_of_ci_has_is_found(self) -> None:
+        whole, jobs = Plan("check cart true\ncheck mail true", self.root), Plan("check cart true", self.root)
+        self.assertEqual([], list(left_out.check_jobs(whole, whole)))
+
+        [fault] = left_out.check_jobs(whole, jobs)
+        self.assertIn("has mail", fault)
 
     def test_list_in_main_is_found(self) -> None:
         self.set_runs("")

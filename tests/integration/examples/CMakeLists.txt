@@ -40,9 +40,9 @@ if(TARGET hello_silo)
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"
         LABELS integration computing)
 
-    qvt_test_cost(integration_examples_manual 150)
+    qvt_test_cost(integration_examples_manual 140)
     qvt_test_cost(integration_examples_upgrade 50)
-    qvt_test_cost(integration_examples_caller 40)
+    qvt_test_cost(integration_examples_caller 50)
     qvt_test_cost(integration_examples_bad_releases 200 PROCESSORS 2)
     qvt_test_cost(integration_examples_builds 200 PROCESSORS 2)
 endif()

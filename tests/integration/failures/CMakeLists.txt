@@ -12,4 +12,4 @@ endforeach()
 # client/dotnet/run.sh runs the row of Orleans.
 qvt_script_test(integration_failures_sample COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/prove.py"
     "(Http2.test_hang|Grpc.test_hang|Http2.test_missing_method|Libqvt.test_error)$" LABELS integration slow)
-qvt_test_cost(integration_failures_sample 45 PROCESSORS 2)
+qvt_test_cost(integration_failures_sample 40)

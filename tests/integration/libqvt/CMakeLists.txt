@@ -79,7 +79,7 @@ qvt_script_test(integration_libqvt_snapshot_storm_long
     LABELS integration soak caches
     TIMEOUT 3600)
 
-qvt_test_cost(integration_libqvt_fleet 20 PROCESSORS 2)
-qvt_test_cost(integration_libqvt_snapshot 20 PROCESSORS 2)
+qvt_test_cost(integration_libqvt_fleet 20 BUSY)
+qvt_test_cost(integration_libqvt_snapshot 10 BUSY)
 qvt_test_cost(integration_libqvt_fleet_of_20 60 PROCESSORS 5)
 qvt_test_cost(integration_libqvt_snapshot_storm 60 PROCESSORS 3)

@@ -17,3 +17,6 @@ endfunction()
 network_tests(addresses BadChoices PeerPort)
 network_tests(failover OneName TcpBalancer BalancerOfTheManual OnlyTracker)
 network_tests(lookups Redis)
+
+qvt_test_cost(integration_network_addresses_BadChoices 50)
+qvt_test_cost(integration_network_addresses_PeerPort 50)

@@ -13,5 +13,3 @@ qvt_script_test(integration_observability_recipes
 qvt_script_test(integration_observability_targets
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_targets.py"
     LABELS integration)
-
-qvt_test_cost(integration_observability 70)

@@ -4,4 +4,4 @@ foreach(suite IN ITEMS snapshot clusters lost_store other_store)
         LABELS integration)
 endforeach()
 
-qvt_test_cost(integration_snapshot 40 PROCESSORS 2)
+qvt_test_cost(integration_lost_store 40)
