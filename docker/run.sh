@@ -3,8 +3,8 @@
 # usage: run.sh COMMAND
 #   build            builds the images
 #   build-for-tests  builds the images with the tag of the tests, and installs their Compose
-#   test-recipes     runs the tests that CI has: the image, the recipe for C silos, and a release of a web service.
-#                    It builds no image, so run build-for-tests first
+#   test-recipes     runs the tests that CI has: the image, the recipe for C silos, and a release of a web service
+#   test-built       runs the same tests with the images of build-for-tests. Other tests can run beside it, because it builds none
 #   test             runs all short tests, also those of Kubernetes
 #   soak             runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release
 #   soak-compose     runs the long stories of releases with Compose
@@ -191,11 +191,11 @@ soak)
     install_kubernetes
     run_files_of "$1"
     ;;
-test-recipes)
+test-built)
     prepare_tests
-    run_files_of "$1"
+    run_files_of test-recipes
     ;;
-soak-compose)
+test-recipes | soak-compose)
     build_for_tests
     run_files_of "$1"
     ;;
@@ -206,7 +206,7 @@ all-compose)
     ;;
 list) list_files "${2-}" ;;
 *)
-    echo "usage: $0 build|build-for-tests|test-recipes|test|soak|soak-compose|all-compose|list COMMAND" >&2
+    echo "usage: $0 build|build-for-tests|test-recipes|test-built|test|soak|soak-compose|all-compose|list COMMAND" >&2
     exit 2
     ;;
 esac

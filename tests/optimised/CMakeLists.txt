@@ -11,7 +11,7 @@ endfunction()
 optimised_test(last_release_trackers ${QVT_PYTHON} tests/integration/before/test_trackers.py)
 optimised_test(last_release_clients ${QVT_PYTHON} tests/integration/before/test_clients.py)
 optimised_test(dotnet_quick client/dotnet/run.sh test-built)
-optimised_test(docker_recipes docker/daemon.sh docker/run.sh test-recipes)
+optimised_test(docker_recipes docker/daemon.sh docker/run.sh test-built)
 
 qvt_test_cost(docker_recipes 155 BUSY)
 qvt_test_cost(dotnet_quick 145 BUSY)
