@@ -248,6 +248,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         options["LeaseTime"] = "00:00:09";
         options["CallTimeout"] = "00:01:00";
         options["StopGrace"] = "00:00:00.001";
+        options["KeepDefaultDirectory"] = $"{build.HasDefaultDirectory}";
 
         build.AddPackage(silo);
     }
