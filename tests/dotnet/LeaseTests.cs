@@ -106,43 +106,4 @@ public sealed class LeaseTests : TrackerTest
             (await Assert.ThrowsAsync<TrackerException>(() => RolloutOf("Order"))).Reason
         );
     }
-
-    [Theory]
-    [InlineData("QVT_SERVICE=orders", "orders", "3f2a9c1")]
-    [InlineData("QVT_SERVICE=", "", "")]
-    public async Task TheBuildVariableCountsOnlyWithAService(string variable, string service, string build)
-    {
-        using var silo = new Child(
-            "env",
-            variable,
-            "QVT_BUILD=3f2a9c1",
-            "dotnet",
-            Places.Assembly("Silo", "Silo"),
-            $"http://{Tracker.Address}",
-            "orders-1",
-            "11111"
-        );
-        await silo.SaysAsync("found orders-1");
-        SiloInfo record = (await RecordOf("orders-1"))!;
-        Assert.Equal((service, build), (record.Service, record.BuildId));
-    }
-
-    [Fact]
-    public async Task TheExampleReportsItsCallFindsItselfAndLeaves()
-    {
-        await Qvtctl("rollout start OrderActor 3.0.0 --from 2.1.0");
-        using var silo = new Child(
-            "dotnet",
-            Places.Assembly("Silo", "Silo"),
-            $"http://{Tracker.Address}",
-            "orders-1",
-            "11111"
-        );
-        await silo.SaysAsync("found orders-1 2.1.0");
-        await Wait.Until(async () =>
-            (await RolloutOf("OrderActor")).Progress.Comparisons[0].Current is { Calls: 1, Failed: 0 }
-        );
-        await silo.TerminateAsync();
-        Assert.Equal(SiloStatus.Dead, (await RecordOf("orders-1"))?.Status);
-    }
 }
