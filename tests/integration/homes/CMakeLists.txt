@@ -16,6 +16,6 @@ if(TARGET actors_host)
 
     # prove.py runs twelve proofs at once.
     qvt_test_cost(integration_homes_demo 40 PROCESSORS 3)
-    qvt_test_cost(integration_homes_proofs 110 PROCESSORS 5)
+    qvt_test_cost(integration_homes_proofs 110)
     qvt_test_cost(integration_homes_proofs_all 200 PROCESSORS 5)
 endif()
