@@ -177,7 +177,7 @@ static void judge_lapsed_leases(struct replica *replica, qvt_status status, cons
 {
     bool paused = mirror_counts(replica->mirror)->expiry_paused;
     if (replica->phase != REPLICA_READY || (status == QVT_OK && count == 0 && !paused)) {
-        replica->expiry_delay.waiting_us = INT64_MAX;
+        replica_end_wait(replica);
         return;
     }
     if (status != QVT_OK) {

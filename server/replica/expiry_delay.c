@@ -49,7 +49,10 @@ enum lapse_verdict expiry_delay_decide(const struct cluster_limits *limits, cons
 
     /* Silos that died together lapse one after the other, so the first must wait until the others are seen. The wait
      * is limited, because silos with slow heartbeats are late again and again. */
-    return may_be_too_many && counts->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
+    if (may_be_too_many) {
+        return counts->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
+    }
+    return counts->spared > 0 ? LAPSE_ENDING : LAPSE_EXPIRE;
 }
 
 /* ---- silos that expired ---- */
@@ -182,7 +185,7 @@ void replica_begin_pause(struct replica *replica)
     replica_forget_old_lapses(replica);
     delay->paused_wall_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     delay->paused_us = now_us;
-    delay->is_ending = false;
+    replica_end_wait(replica);
     delay->members = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
 
     size_t cursor = 0;
@@ -191,6 +194,7 @@ void replica_begin_pause(struct replica *replica)
         if (live_silo_is_late(live, now_us)) {
             replica_refresh(replica, live);
         }
+        live->spared_until_us = INT64_MIN; /* a wait may have spared a silo that the pause does not protect */
         live->member = was_alive(live, window_began_us(replica));
         if (live->member) {
             delay->members++;
@@ -205,7 +209,7 @@ void replica_begin_pause(struct replica *replica)
 void replica_load_pause(struct replica *replica)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
-    delay->is_ending = false; /* the loaded silos are not spared yet */
+    replica_end_wait(replica); /* the loaded silos are not spared yet */
 
     int64_t since_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     if (since_us != delay->paused_wall_us) {
@@ -276,11 +280,11 @@ bool replica_expires_despite_delay(const struct replica *replica, const struct l
     return !is_spared && (verdict == LAPSE_ENDING || cannot_wait(replica, live));
 }
 
-/* Spares each silent silo that the pause protects now, for one of its lease times. Sets counts->spared.
+/* Spares each silent silo that the pause or the wait protects now, for one of its lease times.
  *
- * A pause that is ending spares silos anew only if too many have lapsed again. Late silos are not enough for that,
+ * A delay that is ending spares silos anew only if too many have lapsed again. Late silos are not enough for that,
  * because silos with slow heartbeats are late again and again. */
-static void spare_silent_silos(struct replica *replica, struct lapse_counts *counts)
+static void spare_silent_silos(struct replica *replica, const struct lapse_counts *counts)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
     const int64_t now_us = replica_now_us(replica);
@@ -290,17 +294,29 @@ static void spare_silent_silos(struct replica *replica, struct lapse_counts *cou
 
     size_t cursor = 0;
     struct live_silo *live;
-    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
-        if (!is_silent_in_pause(replica, live, now_us)) {
-            continue;
-        }
-        if (!delay->is_ending && !cannot_wait(replica, live)) {
+    while (!delay->is_ending && (live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        if (is_silent_in_pause(replica, live, now_us) && !cannot_wait(replica, live)) {
             live->spared_until_us = now_us + (int64_t)live->ttl_ms * 1000;
         }
-        if (live->spared_until_us > now_us) {
-            counts->spared++;
-        }
     }
+}
+
+static uint32_t count_spared_silos(const struct replica *replica)
+{
+    const int64_t now_us = replica_now_us(replica);
+    uint32_t count = 0;
+    size_t cursor = 0;
+    const struct live_silo *live;
+    while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
+        count += live->spared_until_us > now_us && is_silent_in_pause(replica, live, now_us);
+    }
+    return count;
+}
+
+void replica_end_wait(struct replica *replica)
+{
+    replica->expiry_delay.waiting_us = INT64_MAX;
+    replica->expiry_delay.is_ending = false;
 }
 
 /* ---- counting ---- */
@@ -431,20 +447,21 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
     } else {
         count_unconfirmed_silos(replica, incarnations, count, &counts);
     }
+    counts.spared = count_spared_silos(replica);
 
-    enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &counts);
-    if (verdict == LAPSE_ENDING) {
+    const enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &counts);
+    if (verdict == LAPSE_WAIT) {
+        delay->waiting_us = earlier_of(delay->waiting_us, replica_now_us(replica));
+        spare_silent_silos(replica, &counts);
+    } else if (verdict == LAPSE_ENDING) {
         delay->is_ending = true;
+    } else if (!paused) {
+        replica_end_wait(replica);
     }
 
     size_t expired = replica->limits.bulk_silos + strays;
     delay->judged = verdict == LAPSE_EXPIRE && count > expired ? count - expired : 0;
     delay->judged_us = replica_now_us(replica);
-    if (verdict != LAPSE_WAIT) {
-        delay->waiting_us = INT64_MAX;
-    } else if (delay->waiting_us == INT64_MAX) {
-        delay->waiting_us = replica_now_us(replica);
-    }
     return verdict;
 }
 

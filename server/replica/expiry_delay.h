@@ -8,7 +8,8 @@
  *
  * Silos return one after the other when the network is repaired. So the pause *spares* each silent silo: when the pause
  * stops protecting the silo, the silo gets one more of its own lease times. An operator or the time limit ends the pause
- * without that delay.
+ * without that delay. A fault that is too short for a pause may cause a wait (LAPSE_WAIT), which spares silos in the
+ * same way.
  *
  * One team (SiloInfo.team) can let many silos lapse on purpose. So if there would be no pause without the team that has
  * most silent silos, only the silos of that team wait. */
@@ -27,7 +28,7 @@ enum lapse_verdict {
     LAPSE_WAIT,
     LAPSE_PAUSE,  /* begin a pause */
     LAPSE_HOLD,   /* the pause goes on */
-    LAPSE_ENDING, /* enough silos are back; the pause goes on only for the silos that it still spares */
+    LAPSE_ENDING, /* enough silos are back; the pause or the wait goes on only for the silos that it still spares */
     LAPSE_RESUME  /* the pause ends, and then the lapsed silos expire */
 };
 
@@ -37,10 +38,10 @@ struct lapse_counts {
      * now. */
     uint32_t lapsed;
     uint32_t late;   /* expected silos that have not lapsed, but have missed a heartbeat */
-    uint32_t spared; /* in a pause: silent silos whose additional lease time is not over */
+    uint32_t spared; /* silent silos whose additional lease time is not over */
     bool paused;
     int64_t paused_us; /* how long the pause has lasted */
-    int64_t waited_us; /* how long the verdict has been LAPSE_WAIT already */
+    int64_t waited_us; /* how long the wait has lasted */
 };
 
 /* Applies the rule above. It has no side effects. */
@@ -55,9 +56,9 @@ struct expiry_delay {
     uint32_t members;       /* how many silos the pause waits for */
     int64_t paused_wall_us; /* the start of the pause as the log has it, which names the pause; 0: none */
     int64_t paused_us;      /* when the pause began */
-    bool is_ending;         /* enough silos have come back in this pause, so the pause spares no further silo */
+    bool is_ending;         /* enough silos have come back in this pause or wait, so it spares no further silo */
     uint8_t silent_team;    /* at the last count, only this team had too many silent silos; 0: no such team */
-    int64_t waiting_us;     /* since when the verdict is LAPSE_WAIT; INT64_MAX: the verdict is not LAPSE_WAIT */
+    int64_t waiting_us;     /* when the wait began; INT64_MAX: there is no wait */
 };
 
 void expiry_delay_init(struct expiry_delay *delay);
@@ -82,6 +83,9 @@ bool replica_has_delay_exceptions(const struct replica *replica);
 /* Whether the lapsed silo expires although the verdict is LAPSE_WAIT, LAPSE_HOLD or LAPSE_ENDING. */
 bool replica_expires_despite_delay(const struct replica *replica, const struct live_silo *live,
                                    enum lapse_verdict verdict);
+
+/* Call it when no lease is lapsed. The silos that the wait has spared stay spared. */
+void replica_end_wait(struct replica *replica);
 
 /* An expired silo counts as lapsed until its id registers again. */
 void replica_record_lapse(struct replica *replica, const struct live_silo *live);

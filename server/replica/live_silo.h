@@ -46,7 +46,7 @@ struct live_silo {
     int64_t heard_us;      /* monotonic: the last sign of life */
     int64_t heard_wall_us; /* the same by the wall clock; 0: not heard in this process */
     int64_t begun_us;      /* monotonic: when the lease was first granted; INT64_MIN: unknown, long ago */
-    /* A pause of expiry keeps the silo alive until this time (monotonic). INT64_MIN: no pause does. */
+    /* A delay of expiry keeps the silo alive until this time (monotonic). INT64_MIN: none does. */
     int64_t spared_until_us;
     struct wanted_condition conditions[CONDITION_COUNT];
     struct report report;

@@ -75,6 +75,54 @@ static void among_slow_silos_a_dead_one_expires(void)
     world_deinit(&world);
 }
 
+static void beat_from(struct world *world, int first, int count)
+{
+    for (int i = first; i < count; i++) {
+        EXPECT_EQUAL(world_beat(world, name(i), -1), QVT_OK);
+    }
+}
+
+/* The leases of s0 and s1 lapse while the other silos are late. Those return before their own leases lapse. */
+static void given_fault_too_short_for_a_pause(struct world *world)
+{
+    given_cluster(world, 20);
+    run_for(world, 20, 20, 2 * WINDOW_MS);
+    beat_from(world, 0, 20);
+    run_for(world, 20, 0, 3000);
+    beat_from(world, 2, 20);
+    run_for(world, 20, 0, 13500);
+    beat_from(world, 2, 20);
+}
+
+static void the_last_silos_that_return_after_a_short_fault_do_not_expire(void)
+{
+    struct world world;
+    given_fault_too_short_for_a_pause(&world);
+
+    run_for(&world, 20, 0, 4000);
+    EXPECT_EQUAL(dead(&world), 0);
+    run_for(&world, 20, 20, 2 * WINDOW_MS);
+    EXPECT_EQUAL(dead(&world), 0);
+    CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+    world_deinit(&world);
+}
+
+static void silos_that_crashed_in_a_short_fault_expire_one_lease_after_it(void)
+{
+    struct world world;
+    given_fault_too_short_for_a_pause(&world);
+
+    for (int second = 1; second <= 17; second++) {
+        run_for(&world, 20, 0, 1000);
+        beat_from(&world, 2, 20);
+        if (second == 13) {
+            EXPECT_EQUAL(dead(&world), 0);
+        }
+    }
+    EXPECT_EQUAL(dead(&world), 2);
+    world_deinit(&world);
+}
+
 static void two_killed_silos_of_ten_expire(void)
 {
     struct world world;
@@ -552,6 +600,8 @@ SUITE_MAIN("server/replica/expiry_delay",
            SUITE_CASE(silos_that_came_within_the_window_are_not_expected_after_a_restart_either),
            SUITE_CASE(a_pause_that_another_tracker_began_holds_while_more_silos_are_late),
            SUITE_CASE(one_killed_silo_of_three_expires), SUITE_CASE(among_slow_silos_a_dead_one_expires),
+           SUITE_CASE(the_last_silos_that_return_after_a_short_fault_do_not_expire),
+           SUITE_CASE(silos_that_crashed_in_a_short_fault_expire_one_lease_after_it),
            SUITE_CASE(two_killed_silos_of_ten_expire),
            SUITE_CASE(silos_that_were_judged_together_expire_in_several_changes),
            SUITE_CASE(five_killed_silos_of_ten_pause_expiry_and_become_suspect),
