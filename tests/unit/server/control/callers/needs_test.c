@@ -47,6 +47,26 @@ static void the_current_build_is_needed_if_the_target_cannot_serve_a_caller(void
     asking_close(&asking);
 }
 
+/* The share of b ends when a silo of a is heard again. The open rollout, whose target has no silo, must not hide that. */
+static void a_build_that_stands_in_for_suspect_silos_is_needed_by_its_callers(void)
+{
+    begin();
+    asking_deploy(&asking, "orders", "c", "c1 Order=1.2.0");
+    EXPECT_EQUAL(scene_unregister(&asking.scene, "c1"), QVT_OK);
+    asking_ask(&asking, "billing Order 1.1.0");
+
+    struct silo_condition suspects[] = {{qvt_slice_text("a1"), scene_silo(&asking.scene, "a1")->incarnation, true},
+                                        {qvt_slice_text("a2"), scene_silo(&asking.scene, "a2")->incarnation, true}};
+    const struct command command = {.kind = COMMAND_SET_SUSPECT, .conditions = {suspects, 2}};
+    EXPECT_EQUAL(scene_run(&asking.scene, &command), QVT_OK);
+
+    const struct placement_build *b = mirror_silo_build(asking.scene.mirror, scene_silo(&asking.scene, "b1"));
+    EXPECT_COMPARE(build_service(b)->message->rollout, !=, 0);
+    EXPECT_COMPARE(b->slots, >, 0);
+    EXPECT_EQUAL(need_of("b1", NULL).cause, NEED_CALLERS);
+    asking_close(&asking);
+}
+
 static void the_callers_of_a_build_do_not_depend_on_earlier_calls(void)
 {
     begin();
@@ -130,6 +150,7 @@ static void a_build_is_needed_until_another_one_has_an_open_silo_with_the_labels
 }
 
 SUITE_MAIN("server/control/needs", SUITE_CASE(the_current_build_is_needed_if_the_target_cannot_serve_a_caller),
+           SUITE_CASE(a_build_that_stands_in_for_suspect_silos_is_needed_by_its_callers),
            SUITE_CASE(the_callers_of_a_build_do_not_depend_on_earlier_calls),
            SUITE_CASE(a_caller_keeps_a_build_needed_for_10_minutes_after_its_last_report),
            SUITE_CASE(silos_of_the_target_count_as_callers_but_those_of_a_dead_build_do_not),
