@@ -175,6 +175,13 @@ static void note_record(struct decision_judge *judge, const struct change *chang
     }
 }
 
+/* A tracker that deletes the record of a dead silo forgets what operators have decided about it. */
+static void note_purged_silo(struct decision_judge *judge, qvt_slice silo_id)
+{
+    decision_judge_remove(judge, DECISION_CANCEL, silo_id);
+    decision_judge_remove(judge, DECISION_UNCORDON, silo_id);
+}
+
 void operator_writes_note_change(struct decision_judge *judge, const struct change *change)
 {
     /* A tracker that misses the deletion of the cluster may put back what an admin has deleted with it. */
@@ -182,6 +189,9 @@ void operator_writes_note_change(struct decision_judge *judge, const struct chan
         return;
     }
 
+    for (size_t i = 0; change->event == CHANGE_EVENT_SILO_PURGED && i < change->delete_count; i++) {
+        note_purged_silo(judge, change->deletes[i].key);
+    }
     for (size_t i = 0; i < change->put_count; i++) {
         note_record(judge, change, change->puts[i]);
     }

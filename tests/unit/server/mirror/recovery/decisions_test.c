@@ -448,6 +448,31 @@ static void a_cancel_wins_whichever_tracker_comes_first(void)
     }
 }
 
+/* The store shows the process as alive again. It expires once more, and its drain ends with it. */
+static void the_cancel_of_a_purged_silo_stays_lost_and_its_next_process_does_not_drain(void)
+{
+    struct scene tracker, store;
+    begin(&tracker);
+    drain(&tracker, false);
+    copy(&store, &tracker);
+
+    struct silo_condition lapsed = {qvt_slice_text("s"), scene_silo(&tracker, "s")->incarnation, true};
+    const struct command expire = {.kind = COMMAND_EXPIRE, .conditions = {&lapsed, 1}};
+    cancel(&tracker);
+    EXPECT_EQUAL(scene_run(later(&tracker), &expire), QVT_OK);
+    tracker.now_us += tracker.limits.dead_us;
+    EXPECT_EQUAL(scene_run(&tracker, &(const struct command){.kind = COMMAND_PURGE}), QVT_OK);
+    expect_silo(&tracker, "- -");
+
+    restore_decisions(&tracker, &store, false);
+    expect_silo(&store, "DRAINING ANNOUNCED");
+
+    EXPECT_EQUAL(scene_run(later(&store), &expire), QVT_OK);
+    register_as(&store, 2);
+    expect_silo(&store, "SCHEDULABLE LOST");
+    scene_deinit(&store);
+}
+
 /* The store is emptied while the silo s drains or waits in the queue. */
 static void lose_drain(struct scene *store, bool is_queued)
 {
@@ -681,6 +706,7 @@ SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_lost_stop_is_restored_althoug
            SUITE_CASE(decisions_survive_a_second_loss_before_they_are_restored),
            SUITE_CASE(lost_cordons_are_restored_unless_a_tracker_knows_a_later_uncordon),
            SUITE_CASE(a_cancel_wins_whichever_tracker_comes_first),
+           SUITE_CASE(the_cancel_of_a_purged_silo_stays_lost_and_its_next_process_does_not_drain),
            SUITE_CASE(a_drain_holds_for_the_next_registration_unless_it_names_another_instance),
            SUITE_CASE(a_drain_also_holds_if_the_silo_has_registered_first),
            SUITE_CASE(a_lost_drain_is_restored_although_the_previous_process_drains_too),
