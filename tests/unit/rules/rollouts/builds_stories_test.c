@@ -234,7 +234,9 @@ static void probe_pods(void)
     for (struct workload_pod *pod = play.workload.pods; pod < play.workload.pods + play.workload.count; pod++) {
         if (workload_runs(&play.workload, pod)) {
             struct build *build = lineup_find(&play.lineup, pod->build + 1);
-            pod->is_ready = readiness_judge(&play.lineup, build, pod->was_ready, places) == READINESS_READY;
+            pod->is_ready = readiness_judge(&play.lineup, build,
+                                            (struct readiness_input){.was_ready = pod->was_ready, .places = places}) ==
+                            READINESS_READY;
             build->silos.ready += pod->is_ready && !pod->was_ready;
             pod->was_ready |= pod->is_ready;
         }

@@ -11,7 +11,8 @@
 static enum readiness judge_silo(struct lineup *lineup, bool was_ready, uint32_t places)
 {
     shares_give(lineup);
-    return readiness_judge(lineup, lineup_find(lineup, 'x'), was_ready, places);
+    return readiness_judge(lineup, lineup_find(lineup, 'x'),
+                           (struct readiness_input){.was_ready = was_ready, .places = places});
 }
 
 static void readiness_follows_the_standing_of_the_build(void)
@@ -39,6 +40,31 @@ static void readiness_follows_the_standing_of_the_build(void)
         suite_label_row(CASES[i].lineup);
         EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), false, 0), CASES[i].of_new_silo);
         EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), true, 0), CASES[i].if_it_was_ready);
+    }
+}
+
+static void after_a_loss_of_data_only_proven_and_ready_silos_are_ready(void)
+{
+    static const struct {
+        const char *lineup;
+        bool keeps_current;
+        enum readiness of_new_silo;
+    } CASES[] = {
+        {"proven a: 0 silos, target x: 9 silos", false, READINESS_NO_PLACE},
+        {"proven a: 0 silos, target x: 9 silos", true, READINESS_KEEPS_CURRENT},
+        {"proven a: 0 silos, untried x: 9 silos", false, READINESS_UNTRIED},
+        {"proven a: 0 silos, proven x: 9 silos", false, READINESS_READY},
+    };
+
+    FOR_EACH_ROW(i, CASES) {
+        struct lineup *lineup = given_lineup(CASES[i].lineup);
+        lineup->keeps_current = CASES[i].keeps_current;
+        shares_give(lineup);
+
+        struct readiness_input input = {.may_lack_silos = true};
+        EXPECT_EQUAL(readiness_judge(lineup, lineup_find(lineup, 'x'), input), CASES[i].of_new_silo);
+        input.was_ready = true;
+        EXPECT_EQUAL(readiness_judge(lineup, lineup_find(lineup, 'x'), input), READINESS_READY);
     }
 }
 
@@ -70,6 +96,7 @@ static void a_stuck_rollout_makes_untried_silos_ready_again(void)
 }
 
 SUITE_MAIN("rules/readiness", SUITE_CASE(readiness_follows_the_standing_of_the_build),
+           SUITE_CASE(after_a_loss_of_data_only_proven_and_ready_silos_are_ready),
            SUITE_CASE(the_target_has_one_place_less_than_it_needs_silos),
            SUITE_CASE(in_a_pause_only_successors_get_a_place),
            SUITE_CASE(a_stuck_rollout_makes_untried_silos_ready_again))
