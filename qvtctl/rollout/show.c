@@ -113,7 +113,7 @@ static void add_share(struct text_table *table, unsigned share)
 }
 
 /* Adds two cells: the step and the share. `steps` has the steps, which the rollouts of a timeline lack. A rollout that
- * has failed, or is frozen without a decision, gives the target only the share `kept`. */
+ * has failed, or whose freeze gives the target no share, gives it only the share `kept`. */
 static void add_step(struct text_table *table, const rollout_message *rollout, const rollout_message *steps,
                      unsigned kept)
 {
@@ -123,8 +123,8 @@ static void add_step(struct text_table *table, const rollout_message *rollout, c
         return;
     }
 
-    bool has_none =
-        rollout_has_failed(rollout) || ((int)rollout->state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL);
+    bool has_none = rollout_has_failed(rollout) || finding_withholds_share(rollout) ||
+                    ((int)rollout->state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL);
     unsigned planned = steps->steps[rollout->step]->basis_points;
     unsigned grown = step_state_of(rollout) == NULL ? 0 : rollout->step_state->basis_points;
     unsigned control = step_state_of(rollout) == NULL ? 0 : rollout->step_state->control_basis_points;
@@ -204,12 +204,13 @@ enum exit_code rollout_show_list(rollout_message *const *rollouts, const unsigne
                      (struct extras){.has_times = table_columns() != TABLE_PLAIN, .kept = kept});
 }
 
-unsigned rollout_kept_share(build_load_message *const *loads, size_t count)
+unsigned rollout_kept_share(const rollout_message *rollout, build_load_message *const *loads, size_t count)
 {
     unsigned kept = 0;
     for (size_t i = 0; i < count; i++) {
-        if (loads[i]->target && (int)loads[i]->standing == STANDING_REJECTED && loads[i]->basis_points > kept) {
-            kept = loads[i]->basis_points;
+        const bool takes_overflow = (int)loads[i]->standing == STANDING_REJECTED || finding_withholds_share(rollout);
+        if (loads[i]->target && takes_overflow) {
+            kept = max_u32(kept, loads[i]->basis_points);
         }
     }
     return kept;
@@ -234,7 +235,8 @@ enum exit_code rollout_show_controlled(const control_rollout_response *answer, c
     }
     rollout_add_unseen(&unseen, answer->rollout);
     table_print(&unseen, stderr);
-    return show_written_rollout(answer->rollout, actor_type, rollout_kept_share(answer->loads, answer->n_loads));
+    return show_written_rollout(answer->rollout, actor_type,
+                                rollout_kept_share(answer->rollout, answer->loads, answer->n_loads));
 }
 
 /* The versions of several types have the column TYPE at the end. */
@@ -564,7 +566,7 @@ enum exit_code rollout_show_status(const get_rollout_response *answer, const cha
 {
     const rollout_message *rollout = answer->rollout;
     struct text_table table = TABLE_INIT(2);
-    const unsigned kept = rollout_kept_share(answer->loads, answer->n_loads);
+    const unsigned kept = rollout_kept_share(answer->rollout, answer->loads, answer->n_loads);
     enum exit_code code = show_rows(&answer->rollout, 1, actor_type, true, (struct extras){.kept = &kept});
 
     const struct finding_words words = finding_words(rollout);

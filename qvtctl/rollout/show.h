@@ -12,8 +12,9 @@ void build_add_standing(struct text_table *table, Quark__Version__V1__Standing s
  * types gets one row. `kept` has the result of rollout_kept_share for each rollout. */
 enum exit_code rollout_show_list(rollout_message *const *rollouts, const unsigned *kept, size_t count);
 
-/* The largest share that the target of a rollback really has, because the other builds lack silos. */
-unsigned rollout_kept_share(build_load_message *const *loads, size_t count);
+/* The largest share that the target really has after a rollback, or after a freeze that withholds its share,
+ * only because the other builds lack silos. */
+unsigned rollout_kept_share(const rollout_message *rollout, build_load_message *const *loads, size_t count);
 
 /* Prints the rollout that a write has answered with. A whole build gets one row, which names `actor_type`. */
 enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_type);

@@ -46,6 +46,9 @@ const char *finding_failed_words(const comparison_message *comparison);
 /* Whether a question has frozen the rollout: a finding about a change that may be meant. */
 bool finding_asks_operator(const rollout_message *rollout);
 
+/* Whether that question has also taken the target's share away. */
+bool finding_withholds_share(const rollout_message *rollout);
+
 /* Whether the rollout is still frozen at its start, because callers would lose their silos. */
 bool rollout_cuts_off_callers(const rollout_message *rollout);
 

@@ -55,7 +55,8 @@ struct tally_finding {
     bool is_method; /* comes from the same endpoint as `type` */
     bool is_very_slow;
     bool is_question;
-    bool is_early; /* more votes may turn the question into a finding about all endpoints */
+    bool is_unconfirmed; /* the question rests on one user, or no control has confirmed it at 100 % */
+    bool is_early;       /* more votes may turn the question into a finding about all endpoints */
     struct tally_share sides[SIDE_COUNT];
     uint32_t slow_above_ms;
     char text[ENDPOINT_NAME_MAX + 200];

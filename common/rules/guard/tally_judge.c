@@ -346,7 +346,7 @@ void tally_find_broken_endpoint(struct tally_finding *out, const struct vote_gro
 
         if (!group->is_only_shown && !is_allowed && has_failed_all_users(group) && is_server_error_new(group)) {
             tally_describe_broken_endpoint(out, group);
-            out->is_question = true;
+            out->is_question = out->is_unconfirmed = true;
             return;
         }
     }
@@ -377,7 +377,7 @@ void tally_find_regression(struct tally_finding *out, const struct vote_groups *
 
         if (answer != VOTE_KIND_UNSPECIFIED && !is_regression_tolerated(groups->input, group, kind)) {
             tally_describe_regression(out, group, kind);
-            out->is_question = true;
+            out->is_question = out->is_unconfirmed = true;
             return;
         }
     }

@@ -458,7 +458,7 @@ static bool is_confirmed_by_quiet(const struct verdict_memory *memory, const str
         input->suspicion.verdict == COMPARISON_FAILS_MORE &&
         SHARED_FAILURES_PART * comparison_share_failed(current) > comparison_share_failed(&step->target);
 
-    const int64_t quiet_us = input->now_us - memory->target_called_us;
+    const int64_t quiet_us = input->now_us - later_of(memory->target_called_us, memory->withheld_us);
     return quiet_us >= (is_shared ? SHARED_QUIET_US : QUIET_US) &&
            quiet_us >= QUIET_REPORTS * input->counts->interval_us;
 }
@@ -575,7 +575,7 @@ void verdict_assume_target_had_silos(struct verdict_memory *memory)
 static void update_placed_calls(struct verdict_memory *memory, const struct verdict_input *input)
 {
     const uint64_t placed = comparison_count_placed(&input->counts->step.current);
-    if (input->has_silos && placed > memory->placed) {
+    if (input->has_silos && !input->is_withheld && placed > memory->placed) {
         memory->placed_beside_target += placed - memory->placed;
     }
     memory->placed = placed;
@@ -654,6 +654,9 @@ struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_
         comparison_join(&current, &input->past->steps.current);
     }
 
+    if (input->is_withheld) {
+        memory->withheld_us = input->now_us;
+    }
     update_samples(memory, input);
     update_last_calls(memory, input);
     update_placed_calls(memory, input);

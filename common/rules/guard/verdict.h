@@ -30,6 +30,7 @@ struct verdict_memory {
     int64_t suspected_us;
     int64_t target_called_us; /* when the target last had a call under suspicion */
     uint64_t target_calls;    /* how many calls under suspicion the target had at target_called_us */
+    int64_t withheld_us;      /* when a freeze last withheld the target's share */
     unsigned clearings;       /* how many suspicions were cleared in the rollout */
     bool is_trouble_shared;   /* the current build has had the suspected trouble too */
     bool has_failed_alike;    /* the current build has failed too, but in too few calls to prove a trouble */
@@ -70,6 +71,7 @@ struct verdict_input {
     struct comparison_tolerance tolerance;
     bool asks_control; /* the step has 100 %, and the current build has got some actors back */
     int64_t cold_us;   /* as verdict_cold.time_us */
+    bool is_withheld;  /* a freeze has taken the target's share away, so a lack of calls says nothing against it */
 
     /* Only the rule for silence reads the following members. */
     bool has_silos;        /* the target has silos */

@@ -84,7 +84,7 @@ static bool does_control_confirm(const struct tally_finding *suspected, const st
 static enum suspicion_move ask_operator(struct vote_suspicion *suspicion)
 {
     struct tally_finding *finding = &suspicion->finding;
-    finding->is_question = true;
+    finding->is_question = finding->is_unconfirmed = true;
     utf8_append(finding->text, sizeof finding->text, "; the old build had too few users at 100%% to confirm this");
     return SUSPICION_CONFIRMED;
 }
@@ -92,7 +92,7 @@ static enum suspicion_move ask_operator(struct vote_suspicion *suspicion)
 static enum suspicion_move begin_round(struct vote_suspicion *suspicion)
 {
     if (suspicion->round == UINT8_MAX) {
-        suspicion->finding.is_question = true;
+        suspicion->finding.is_question = suspicion->finding.is_unconfirmed = true;
         return SUSPICION_CONFIRMED;
     }
 

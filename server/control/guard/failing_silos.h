@@ -1,5 +1,6 @@
 /* Finds silos that serve no call while their peers work, and builds that no caller reaches. Peers are the silos with
- * the same build and versions. Only the status uses the results: they change no rollout and no pick. */
+ * the same build and versions. The status shows the results, and they change no pick. A target that no caller reaches
+ * also keeps its rollout waiting (complaints.h). */
 #ifndef QVT_SERVER_CONTROL_GUARD_FAILING_SILOS_H
 #define QVT_SERVER_CONTROL_GUARD_FAILING_SILOS_H
 

@@ -47,16 +47,14 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
     const struct traffic_entry *fallback = traffic_find(traffic, find_fallback_key(traffic, rollout, type));
     const struct traffic_entry *target = traffic_find(traffic, traffic_key_of_side(rollout, type, SIDE_TARGET));
     const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    const struct traffic_period then = traffic_last_called(fallback);
     struct fallback_type out = {
         .weight = (double)(1 + comparison_count(&counts->step.target) + comparison_count(&counts->step.current) +
-                           comparison_count(&past.steps.target) + comparison_count(&past.steps.current))};
-
-    if (fallback != target) { /* two builds with one id share an entry */
-        const struct traffic_period then = traffic_last_called(fallback);
-        out.fallback = traffic_sum(fallback, then);
-        out.target_then = traffic_sum(target, then);
-        out.target = traffic_sum(target, traffic_last_called(target));
-    }
+                           comparison_count(&past.steps.target) + comparison_count(&past.steps.current)),
+        .fallback = traffic_sum(fallback, then),
+        .target_then = traffic_sum(target, then),
+        .target = traffic_sum(target, traffic_last_called(target)),
+    };
 
     /* A tracker that has just started has an empty table. It takes the newest step with calls, or the baseline. */
     for (size_t i = type->n_steps + 1; i-- > 0;) {

@@ -23,7 +23,7 @@ struct traffic_key {
 
 /* Versions that compare as equal have the same key. */
 struct traffic_key traffic_key_of_version(qvt_slice actor_type, const struct semver *version);
-struct traffic_key traffic_key_of_build(qvt_slice actor_type, qvt_slice service, qvt_slice build);
+struct traffic_key traffic_key_of_build(qvt_slice actor_type, qvt_slice service, uint64_t build_key);
 
 /* Returns the key of a rollout's target for one of its types, or the key of the version that the target replaces. A new
  * type replaces nothing, so that key finds no calls. */
@@ -35,7 +35,8 @@ struct traffic_names {
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice service;
-    qvt_slice build;
+    qvt_slice build; /* the plain name, which other builds may have too */
+    uint64_t build_key;
 };
 
 /* All calls that silos reported to one tracker for one entry. */
@@ -54,15 +55,27 @@ struct traffic_minute {
     uint32_t actors; /* the most actors that one round had */
 };
 
-/* An entry is forgotten after an hour without calls, or sooner if room is short. */
-struct traffic_entry {
-    struct traffic_key key;
-    char *actor_type;    /* owns all four names. NULL: the entry is known only from another tracker's baseline */
+/* The names of some entries, and the calls that silos reported to this tracker under these names. Builds with one name
+ * share a counter. It lasts as long as one of their entries, so that a metric does not fall when another one goes. */
+struct traffic_counter {
+    uint64_t hash;
+    uint32_t entries;
+    struct comparison_calls calls;
+    const char *actor_type;
     const char *version; /* empty for a build */
     const char *service; /* empty for a version, as is `build` */
     const char *build;
+    char texts[];
+};
+
+/* An entry is forgotten after an hour without calls, or sooner if room is short. */
+struct traffic_entry {
+    struct traffic_key key;
+    struct traffic_counter *names; /* NULL: the entry is known only from another tracker's baseline */
+    uint64_t build_key;            /* 0: the entry is that of a version */
     uint8_t team;
     int64_t called_us; /* when this or another tracker last counted a call */
+    int64_t woke_us;   /* when the first call was counted after a pause of TRAFFIC_SPAN_MAX_US */
     struct traffic_total own;
     struct series recent; /* the calls of all trackers, for charts */
 
@@ -78,6 +91,7 @@ struct traffic_entry {
 struct traffic {
     struct control_context context;
     struct table entries;       /* struct traffic_entry */
+    struct table counters;      /* struct traffic_counter */
     struct table remote_totals; /* struct remote_total: what other trackers last published */
     uint32_t entries_by_team[SILO_TEAMS];
     struct exchange exchange;  /* exchanges the totals, for charts */

@@ -48,16 +48,17 @@ static const struct metrics_family FAMILIES[] = {
      write_latency},
 };
 
-static struct traffic_row copy_entry(struct metrics_page *page, const char *cluster, const struct traffic_entry *entry)
+static struct traffic_row copy_counter(struct metrics_page *page, const char *cluster,
+                                       const struct traffic_counter *counter)
 {
-    const bool is_build = entry->service[0] != '\0';
+    const bool is_build = counter->service[0] != '\0';
     return (struct traffic_row){
         .cluster = metrics_page_copy(page, cluster),
-        .actor_type = metrics_page_copy(page, entry->actor_type),
-        .version = metrics_page_copy(page, is_build ? NULL : entry->version),
-        .service = metrics_page_copy(page, is_build ? entry->service : NULL),
-        .build = metrics_page_copy(page, is_build ? entry->build : NULL),
-        .calls = entry->own.calls,
+        .actor_type = metrics_page_copy(page, counter->actor_type),
+        .version = metrics_page_copy(page, is_build ? NULL : counter->version),
+        .service = metrics_page_copy(page, is_build ? counter->service : NULL),
+        .build = metrics_page_copy(page, is_build ? counter->build : NULL),
+        .calls = counter->calls,
     };
 }
 
@@ -66,7 +67,7 @@ size_t metrics_traffic_rows_max(const struct api *api)
     const char *cluster;
     size_t most = 0;
     for (size_t i = 0; i < api_cluster_count(api); i++) {
-        most += traffic_metrics_read(api, i, &cluster)->entries.count;
+        most += traffic_metrics_read(api, i, &cluster)->counters.count;
     }
     return most;
 }
@@ -78,9 +79,9 @@ void metrics_traffic_read(struct metrics_page *page, const struct api *api)
     struct traffic_row *rows = metrics_page_alloc(page, metrics_traffic_rows_max(api) * sizeof *rows);
     for (size_t i = 0; rows != NULL && i < api_cluster_count(api); i++) {
         const struct traffic *traffic = traffic_metrics_read(api, i, &cluster);
-        const struct traffic_entry *entry;
-        for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
-            rows[count++] = copy_entry(page, cluster, entry);
+        const struct traffic_counter *counter;
+        for (size_t cursor = 0; (counter = table_next(&traffic->counters, &cursor)) != NULL;) {
+            rows[count++] = copy_counter(page, cluster, counter);
         }
     }
 

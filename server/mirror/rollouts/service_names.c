@@ -1,6 +1,7 @@
 #include "server/mirror/rollouts/service_names.h"
 
-qvt_slice service_build_plain_name(const struct build *build)
+/* The name without the digits of the key, as build_plain_name. */
+static qvt_slice service_build_plain_name(const struct build *build)
 {
     if (build->record != NULL) {
         return qvt_slice_text(build_plain_name(build->record));

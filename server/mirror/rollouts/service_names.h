@@ -8,9 +8,6 @@
 /* What people call the build. It lives as long as the lineup. */
 qvt_slice service_build_name(const struct build *build);
 
-/* The same without the digits of its key, as build_plain_name. */
-qvt_slice service_build_plain_name(const struct build *build);
-
 /* Whether a person who types `name` may mean this build. */
 bool service_build_is_called(const struct build *build, qvt_slice name);
 

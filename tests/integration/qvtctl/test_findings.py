@@ -103,6 +103,17 @@ class Users(ApplyCase):
         self.assertNotRegex(self.status(), "\nfinding|may be meant")
         self.assertEqual({}, self.labels())
 
+    def test_each_output_shows_that_a_question_has_taken_the_share(self):
+        self.report_until("FROZEN", votes(ODD, 60), votes(ODD, 7, "REFUSED", 404, target=True))
+        for text in self.status(), self.run_ok("rollout", "list"):
+            self.assertRegex(text, "FROZEN +1/2 +0%")
+        self.assertIn('100% of the users of "shop" belong to build old', self.run_ok("status"))
+        self.assertRegex(self.server.curl("GET", "/metrics").body, r"\nqvt_rollout_share.* 0\n")
+
+        self.run_ok("silo", "unregister", "old")
+        for text in self.status(), self.run_ok("rollout", "list"):
+            self.assertRegex(text, "FROZEN +1/2 +100%")
+
     def test_the_table_is_short_and_the_result_names_what_was_not_seen(self):
         names = ["GET /gone", "GET /rare", "GET /a", "GET /b", "GET /c", ODD]
         self.report_until("and 2 more", *(votes(name, 60) for name in names), votes("GET /rare", 1, target=True))

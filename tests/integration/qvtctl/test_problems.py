@@ -34,6 +34,12 @@ class Incidents(ProblemsCase):
             self.report("a", 10000, 0)
             self.assertEqual([], self.kinds())
 
+    def test_first_report_of_one_silo_does_not_condemn_the_build(self):
+        for silo_id in "a", "b":
+            self.silo(silo_id, service="orders", buildId="a1")
+        self.report("a", 5, 15)
+        self.assertEqual([], [kind for kind in self.kinds() if kind.startswith("CURRENT_BUILD")])
+
     def test_crashes_stop_a_fix_only_after_the_current_build_has_recovered(self):
         self.silo("old", service="orders", buildId="a1")
         self.report("old", 0, 1000)

@@ -46,6 +46,19 @@ class Traffic(harness.TestCase):
         traffic = self.ok("GET", "/v1/actor-types/Order/traffic")
         self.assertEqual(["10", "9.0.0"], [series["version"] for series in traffic["series"]])
 
+    def test_two_builds_with_one_name_have_their_own_series_and_one_metric(self):
+        for version, ok in ("1.0.0", 10), ("1.1.0", 200):
+            self.ok("POST", "/v1/silos", {"silo": {"siloId": version, "address": "shop", "port": ok, "service": "shop",
+                                                   "buildId": "latest", "actorTypeVersions": {"Cart": {"version": version}}}})
+            self.ok("POST", f"/v1/silos/{version}/heartbeat", {"calls": [{"actorType": "Cart", "version": version, "ok": ok}]})
+
+        names = {build["name"] for build in self.ok("GET", "/v1/services")["services"][0]["builds"]}
+        self.assertEqual(2, len(names))
+        self.assertCountEqual(names, [series["version"] for series in self.ok("GET", "/v1/actor-types/Cart/traffic")["series"]])
+
+        lines = [line for line in self.server.curl("GET", "/metrics").body.splitlines() if line.startswith("qvt_actor_calls_total")]
+        self.assertEqual(['qvt_actor_calls_total{cluster="default",actor_type="Cart",service="shop",build="latest"} 210'], lines)
+
     def test_a_page_of_metrics_that_takes_many_turns_has_each_line_once(self):
         types = [f"Type{number}" for number in range(500)]
         silo = {"siloId": "many", "address": "many", "port": 1, "actorTypeVersions": {name: {"version": "1"} for name in types}}

@@ -34,6 +34,38 @@ class TestVotes(VotesCase):
         self.report(both("POST /pay", 500))
         self.assertEqual(PAY_FAILS, self.until_state("ROLLED_BACK")["decision"]["votes"]["text"])
 
+    def slots_of_new_build(self):
+        [service] = self.ask("GET", "/v1/services")["services"]
+        return next(build.get("slots", 0) for build in service["builds"] if build["buildId"] == "new")
+
+    def test_a_question_takes_the_share_until_the_rollout_is_resumed(self):
+        self.begin()
+        self.report(both("GET /") + both("GET /gone", 404))
+        self.until_state("FROZEN")
+        self.assertEqual(0, self.slots_of_new_build())
+        self.control("RESUME")
+        self.assertEqual(256, self.slots_of_new_build())
+
+    def test_the_share_stays_if_the_policy_forbids_rollbacks(self):
+        self.begin(onBadVersion="BAD_VERSION_ACTION_FREEZE")
+        self.report(both("GET /") + both("GET /gone", 404))
+        self.until_state("FROZEN")
+        self.assertEqual(256, self.slots_of_new_build())
+
+    def test_the_share_of_a_one_way_rollout_stays(self):
+        self.begin()
+        self.ask("POST", "/v1/rollouts", {"rollout": {"actorTypes": [{"actorType": "Order"}], "targetVersion": "new", "oneWay": True}})
+        self.report(both("GET /") + both("GET /gone", 404))
+        self.assertTrue(self.until_state("FROZEN")["oneWay"])
+        self.assertEqual(256, self.slots_of_new_build())
+
+    def test_the_regression_of_one_user_moves_nobody(self):
+        self.begin()
+        regression = {"slot": 500, "kind": "VOTE_KIND_FAILED", "status": 500}
+        self.report([votes("POST /pay", 60), votes("POST /pay", 1, 500, first=500, target=True, regression=regression)])
+        self.assertTrue(self.until_state("FROZEN")["decision"]["votes"]["question"])
+        self.assertEqual(256, self.slots_of_new_build())
+
     def test_the_sums_roll_back_a_rollout_that_asks(self):
         self.begin()
         self.report(both("GET /") + both("GET /gone", 404) + both("POST /pay", 500, users=3))

@@ -7,8 +7,10 @@
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/rollouts/build_name.h"
 #include "server/api/handlers.h"
 #include "server/api/read.h"
+#include "server/mirror/rollouts/service.h"
 
 enum { VERSIONS_MAX = 20 }; /* in one answer */
 
@@ -51,9 +53,10 @@ static size_t find_versions(const struct traffic *traffic, const char *actor_typ
     const struct traffic_entry *version;
     size_t count = 0;
     for (size_t cursor = 0; (version = traffic_next(traffic, &cursor)) != NULL;) {
-        if (version->called_us >= since_us && strcmp(version->actor_type, actor_type) == 0) {
+        if (version->called_us >= since_us && strcmp(version->names->actor_type, actor_type) == 0) {
+            const qvt_slice text = qvt_slice_text(version->names->version);
             size_t place = min_size(count, VERSIONS_MAX);
-            for (; place > 0 && version_order(qvt_slice_text(version->version), out[place - 1]->version) > 0; place--) {
+            for (; place > 0 && version_order(text, out[place - 1]->names->version) > 0; place--) {
                 out[place] = out[place - 1];
             }
             out[place] = version;
@@ -63,7 +66,31 @@ static size_t find_versions(const struct traffic *traffic, const char *actor_typ
     return count;
 }
 
-static void encode_type(struct encoder *encoder, const struct traffic *traffic, const char *actor_type)
+/* A build has the name that its service gives it. If the service has forgotten one of two builds with one name, that
+ * build is named with digits of its key. */
+static const char *name_series(char room[BUILD_NAME_SIZE], const struct mirror *mirror,
+                               const struct traffic_entry *entry)
+{
+    const struct traffic_counter *names = entry->names;
+    if (entry->build_key == 0) {
+        return names->version;
+    }
+
+    const struct mirror_service *service = mirror_service(mirror, qvt_slice_text(names->service));
+    const build_message *build = service == NULL ? NULL : service_find_build(service->message, entry->build_key);
+    if (build != NULL) {
+        return build_name(build);
+    }
+    if (names->entries == 1) {
+        return names->build;
+    }
+
+    build_name_with_key(room, qvt_slice_text(names->build), entry->build_key, BUILD_KEY_DIGITS_MIN);
+    return room;
+}
+
+static void encode_type(struct encoder *encoder, const struct mirror *mirror, const struct traffic *traffic,
+                        const char *actor_type)
 {
     const struct traffic_period period = traffic_recent(traffic);
     const struct traffic_entry *versions[VERSIONS_MAX + 1];
@@ -72,11 +99,11 @@ static void encode_type(struct encoder *encoder, const struct traffic *traffic, 
                   count > VERSIONS_MAX || traffic->lost_us >= period.start_us);
 
     for (size_t i = 0; i < count && i < VERSIONS_MAX; i++) {
+        char room[BUILD_NAME_SIZE];
         struct series series;
         series_init(&series, period.start_us);
         series_join(&series, &versions[i]->recent, period.start_us, period.end_us);
-        encode_series(encoder, versions[i]->service[0] != '\0' ? versions[i]->build : versions[i]->version, &series,
-                      period.end_us);
+        encode_series(encoder, name_series(room, mirror, versions[i]), &series, period.end_us);
     }
 }
 
@@ -137,7 +164,8 @@ static qvt_status get_traffic(struct read *read, const void *message, qvt_error 
         return qvt_error_field(error, "period", "STOP needs the number of a rollout");
     }
     if (read->cluster != NULL) {
-        encode_type(&read->encoder, &controller_calls(read->cluster->controller)->traffic, request->actor_type);
+        encode_type(&read->encoder, read->mirror, &controller_calls(read->cluster->controller)->traffic,
+                    request->actor_type);
     }
     return QVT_OK;
 }

@@ -9,8 +9,8 @@
 
 #define REPORT_US INT64_C(5000000)
 
-/* Each letter is a report: 'o' has good calls, 'x' has failed calls, and a space has no calls. The end of `current`
- * counts as spaces. */
+/* Each letter is a report: 'o' has good calls, 'x' has failed calls, and a space has no calls. '-' has no calls,
+ * because a freeze withholds the target's share. The end of `current` counts as spaces. */
 struct script {
     const char *target;
     const char *current;
@@ -42,6 +42,7 @@ static enum suspicion_move play(const struct script *script)
         count_report(&counts, SIDE_CURRENT, current, input.now_us, suspected_us);
         count_report(&counts, SIDE_TARGET, script->target[i], input.now_us, suspected_us);
         input.now_us += REPORT_US;
+        input.is_withheld = script->target[i] == '-';
 
         const struct verdict verdict = verdict_make(&memory, &input);
         if (verdict.move == SUSPICION_RAISED) {
@@ -84,5 +85,19 @@ static void one_failed_call_does_not_excuse_a_broken_target_for_good(void)
     }
 }
 
+static void a_target_without_a_share_is_not_stopped_for_having_no_calls(void)
+{
+    static const struct script SCRIPTS[] = {
+        {"oox            ", "oooooooooooooooo", SUSPICION_CONFIRMED},
+        {"oox------------ ooo", "ooooooooooooooooooo", SUSPICION_CLEARED},
+        {"oox------------ xxx", "ooooooooooooooooooo", SUSPICION_CONFIRMED},
+    };
+
+    FOR_EACH_ROW(i, SCRIPTS) {
+        EXPECT_EQUAL(play(&SCRIPTS[i]), SCRIPTS[i].move);
+    }
+}
+
 SUITE_MAIN("rules/verdict_quiet", SUITE_CASE(the_step_waits_while_both_versions_fail),
+           SUITE_CASE(a_target_without_a_share_is_not_stopped_for_having_no_calls),
            SUITE_CASE(one_failed_call_does_not_excuse_a_broken_target_for_good))

@@ -8,7 +8,7 @@
 #define SECOND_US INT64_C(1000000)
 
 enum { STEP_S = 20, NEVER_S = 400 };
-enum ending { COMPLETES, ASKS, STOPS, WAITS };
+enum ending { COMPLETES, ASKS, ASKS_AFTER_CONTROL, STOPS, WAITS };
 
 /* Each user asks every 5 s. The control gets every second user. Times count from the start of the last step. */
 struct site {
@@ -20,7 +20,8 @@ struct site {
     bool is_shared;
     bool has_pins;
     bool has_single_step;
-    bool has_new_users; /* no user comes twice */
+    bool has_other_page; /* each user also gets a good answer from another endpoint */
+    bool has_new_users;  /* no user comes twice */
     bool is_method;
     bool is_fix;
     bool has_regression;
@@ -44,6 +45,12 @@ static void answer(const struct site *site, unsigned slot, enum side side, bool 
                                      .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
                                      .worked_before = site->worked_before && is_bad, .step = suspicion.round,
                                      .calls = 1, .votes = &vote, .count = 1});
+
+    if (site->has_other_page) {
+        const struct vote good = {(uint16_t)slot, 200, 20, .kind = VOTE_KIND_GOOD};
+        votes_add(&votes, &(struct votes_report){"GET /", .side = side, .step = suspicion.round, .calls = 1,
+                                                 .votes = &good, .count = 1});
+    }
 }
 
 static void serve_second(const struct site *site)
@@ -82,8 +89,11 @@ static enum ending play_site(struct site site)
         const enum suspicion_move move = vote_suspicion_judge(&suspicion, &memory, &input);
         clearings += move == SUSPICION_CLEARED;
 
+        if (move == SUSPICION_CONFIRMED && suspicion.finding.is_question) {
+            return suspicion.finding.is_unconfirmed ? ASKS : ASKS_AFTER_CONTROL;
+        }
         if (move == SUSPICION_CONFIRMED) {
-            return suspicion.finding.is_question ? ASKS : STOPS;
+            return STOPS;
         }
         if (move == SUSPICION_UNCHANGED && now_s >= STEP_S && !tally_has_found(&suspicion.finding)) {
             return COMPLETES;
@@ -139,6 +149,15 @@ static void without_a_control_the_rollout_asks_after_two_minutes(void)
     EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .control_from_s = NEVER_S}), ASKS);
     EXPECT_COMPARE(now_s, >, 120);
     EXPECT_COMPARE(now_s, <, 145);
+}
+
+static void a_changed_answer_is_confirmed_only_by_a_control(void)
+{
+    struct site site = {.users = 7, .status = 404, .has_other_page = true};
+    EXPECT_EQUAL(play_site(site), ASKS_AFTER_CONTROL);
+
+    site.control_from_s = NEVER_S;
+    EXPECT_EQUAL(play_site(site), ASKS);
 }
 
 static void a_shared_outage_holds_the_step_until_it_is_over(void)
@@ -199,6 +218,7 @@ SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_th
            SUITE_CASE(one_user_asks_only_with_a_regression),
            SUITE_CASE(the_last_step_ends_with_a_question_if_an_endpoint_has_failed_all_its_users),
            SUITE_CASE(without_a_control_the_rollout_asks_after_two_minutes),
+           SUITE_CASE(a_changed_answer_is_confirmed_only_by_a_control),
            SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
            SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),
            SUITE_CASE(a_trouble_that_ends_needs_no_control),

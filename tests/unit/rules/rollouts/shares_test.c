@@ -94,6 +94,21 @@ static void a_policy_may_raise_the_limit_and_a_one_way_target_has_none(void)
     EXPECT_TEXT(give(lineup), "a 50%, b 50%");
 }
 
+static void a_target_whose_share_is_withheld_takes_only_the_overflow(void)
+{
+    static const struct share_case CASES[] = {
+        {"proven a: 5 silos, frozen b: 5 silos", .percents = "a 100%, b 0%"},
+        {"proven a: 2 silos, frozen b: 8 silos", .percents = "a 40%, b 60%"},
+        {"proven a: 0 silos, frozen b: 8 silos", .percents = "a 0%, b 100%"},
+    };
+
+    FOR_EACH_ROW(i, CASES) {
+        struct lineup *lineup = given_step(CASES[i].lineup, 0);
+        lineup->rollout.is_withheld = true;
+        EXPECT_TEXT(give(lineup), CASES[i].percents);
+    }
+}
+
 static void suspect_silos_count_only_if_all_are_suspect(void)
 {
     struct lineup *lineup = given_lineup("proven a: 5 silos, untried b: 5 silos");
@@ -200,6 +215,7 @@ static void the_status_knows_how_many_proven_silos_are_missing(void)
 SUITE_MAIN("rules/shares", SUITE_CASE(size_changes_only_to_stay_within_its_bounds),
            SUITE_CASE(actors_go_to_the_most_trusted_builds_that_can_carry_them),
            SUITE_CASE(a_policy_may_raise_the_limit_and_a_one_way_target_has_none),
+           SUITE_CASE(a_target_whose_share_is_withheld_takes_only_the_overflow),
            SUITE_CASE(suspect_silos_count_only_if_all_are_suspect),
            SUITE_CASE(at_most_two_versions_of_a_type_have_actors),
            SUITE_CASE(the_last_target_has_the_first_ranks_and_the_current_build_the_last),

@@ -153,15 +153,18 @@ static void another_tracker_counts_each_call_since_its_start_once(void)
     tear_down();
 }
 
-static struct traffic_names build_of(const char *service, const char *build)
+static struct traffic_names build_of(const char *service, const char *build, uint64_t key)
 {
-    return (struct traffic_names){
-        .actor_type = qvt_slice_text("Order"), .service = qvt_slice_text(service), .build = qvt_slice_text(build)};
+    return (struct traffic_names){.actor_type = qvt_slice_text("Order"),
+                                  .service = qvt_slice_text(service),
+                                  .build = qvt_slice_text(build),
+                                  .build_key = key};
 }
 
 static void builds_of_services_are_counted_separately_and_exchanged(void)
 {
-    const struct traffic_names names[] = {build_of("shop", "a1"), build_of("shop", "b2"), build_of("billing", "a1")};
+    const struct traffic_names names[] = {build_of("shop", "a1", 1), build_of("shop", "b2", 2),
+                                          build_of("shop", "b2", 3), build_of("billing", "a1", 1)};
     struct traffic other;
     set_up();
     traffic_init(&other, (struct control_context){world.replica, world.store, "other"});
@@ -175,13 +178,30 @@ static void builds_of_services_are_counted_separately_and_exchanged(void)
 
     deliver_exchange(&traffic.exchange, &other);
     FOR_EACH_ROW(i, names) {
-        const struct traffic_key key = traffic_key_of_build(names[i].actor_type, names[i].service, names[i].build);
+        const struct traffic_key key = traffic_key_of_build(names[i].actor_type, names[i].service, names[i].build_key);
         EXPECT_EQUAL_FATAL(traffic_baseline(&other, key).calls.ok, 10 + i);
-        EXPECT_SLICE(names[i].build, traffic_find(&other, key)->build);
+        EXPECT_SLICE(names[i].build, traffic_find(&other, key)->names->build);
         EXPECT_NEAR(sum_of(&traffic_find(&other, key)->recent).calls, (double)(10 + i), 0.01);
     }
 
     traffic_deinit(&other);
+    tear_down();
+}
+
+static void the_counter_of_two_builds_with_one_name_does_not_fall_when_one_is_forgotten(void)
+{
+    const struct traffic_names bad = build_of("shop", "latest", 1), good = build_of("shop", "latest", 2);
+    set_up();
+    report_names(&traffic, &bad, 0, 10, 0);
+    wait_s(40 * MINUTE_S);
+    report_names(&traffic, &good, 0, 5, 0);
+    wait_s(40 * MINUTE_S);
+
+    EXPECT_EQUAL_FATAL(traffic.entries.count, 1);
+    EXPECT_EQUAL(traffic_next(&traffic, &(size_t){0})->names->calls.ok, 15);
+
+    wait_s(40 * MINUTE_S);
+    EXPECT_EQUAL(traffic.counters.count, 0);
     tear_down();
 }
 
@@ -215,7 +235,7 @@ static void register_flood(bool has_calls)
 
 static void one_team_cannot_fill_the_table_and_idle_entries_are_evicted(void)
 {
-    const struct traffic_names shop = build_of("shop", "a1");
+    const struct traffic_names shop = build_of("shop", "a1", 1);
     set_up();
 
     /* Team 0 gets nine tenths of the table, and team 1 still gets an entry. */
@@ -415,6 +435,7 @@ SUITE_MAIN("server/control/traffic", SUITE_CASE(reports_that_straddle_points_giv
            SUITE_CASE(latency_is_estimated_within_its_bucket),
            SUITE_CASE(another_tracker_counts_each_call_since_its_start_once),
            SUITE_CASE(builds_of_services_are_counted_separately_and_exchanged),
+           SUITE_CASE(the_counter_of_two_builds_with_one_name_does_not_fall_when_one_is_forgotten),
            SUITE_CASE(one_team_cannot_fill_the_table_and_idle_entries_are_evicted),
            SUITE_CASE(entries_of_versions_without_silos_are_evicted),
            SUITE_CASE(a_rollout_of_days_keeps_all_calls_and_its_stop_in_detail),
