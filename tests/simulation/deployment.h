@@ -16,6 +16,7 @@ struct pod {
     bool is_deleted; /* The pod is terminating, and its silo unregisters. */
     bool is_ready;
     bool has_been_ready;
+    bool was_admitted;   /* A tracker has stored that the pod is ready, even if the store has lost that since. */
     bool was_purged;     /* A tracker has deleted the record that said that the pod was ready. */
     int64_t refused_us;  /* When the last refused readiness check was sent. */
     unsigned refusals;   /* How many readiness checks in a row were refused. */

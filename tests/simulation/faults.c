@@ -113,7 +113,7 @@ static void empty_store(struct world *world)
     log_judge_before_emptying(&world->log_judge);
     decision_judge_before_data_loss(&world->decisions);
 
-    world->store.lost_us = world->timeline.now_us;
+    world->store.lost_us = world->store.emptied_us = world->timeline.now_us;
     store_model_lose_all_data(&world->store);
     world->is_loss_unnoticed = false;
     log_judge_after_data_loss(&world->log_judge);

@@ -86,6 +86,9 @@ qvt_mutant(always_ready server/mirror/rollouts/ready.c
 qvt_mutant(too_few_ready server/mirror/rollouts/ready.c
     "type->target.ready <"
     "type->target.ready + 1 <" --releases)
+qvt_mutant(old_silos_seem_gone common/rules/rollouts/readiness.c
+    "input.may_lack_silos && !input.was_ready"
+    "input.may_lack_silos && false" --releases)
 qvt_mutant(stop_stays_lost server/propose/recovery/put_rollouts.c
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases)
@@ -144,6 +147,9 @@ qvt_mutant(first_answer_not_awaited server/control/rollouts/reach.c
 qvt_mutant(complaint_holds_nothing common/rules/guard/complaints.c
     "return COMPLAINTS_HOLD"
     "return COMPLAINTS_NONE" --services)
+qvt_mutant(unreached_wait_ends common/rules/guard/complaints.c
+    "!input->is_unreached"
+    "true" --services)
 qvt_mutant(complaint_never_stops common/rules/guard/complaints.c
     "return COMPLAINTS_STOP"
     "return COMPLAINTS_HOLD" --services)

@@ -7,6 +7,10 @@
 /* A connected caller's complaint reaches all trackers within this time. No rollout step is shorter. */
 enum { COMPLAIN_US = 10000000 };
 
+/* Trackers know that a fault lasts when a caller has tried a silo again after its longest silence. */
+#define KEPT_REPORTING_US (SILENCE_LONGEST_US + 2 * COMPLAIN_US)
+enum { RETRY_GAP_US = 15000000 };
+
 static int64_t now(const struct reach_judge *judge)
 {
     return judge->world->timeline.now_us;
@@ -82,8 +86,59 @@ static bool could_any_caller_complain(struct reach_judge *judge, const struct te
     return false;
 }
 
-/* Rule: an unreachable build does not complete, unless the team lets it skip. If the build has answered before, only a
- * complaint can show that it is unreachable. */
+/* Returns whether the caller avoids each silo of the build. */
+static bool avoids_build(const struct retrying_caller *caller, const struct team *team, unsigned build)
+{
+    const struct roster *roster = service_judge_eligible_silos(&team->world->services, team);
+    for (const struct roster_silo *silo = roster->members; silo < roster->members + roster->count; silo++) {
+        if (silo->build == build && !silence_list_avoids(&caller->silences, silo->incarnation)) {
+            return false;
+        }
+    }
+    return roster->silos[build] > 0;
+}
+
+/* Updates since when each caller has reported all silos of the target. A caller tries a silo again when its silence
+ * ends, so a short gap does not count. */
+static void update_report_times(struct reach_judge *judge, const struct team *team)
+{
+    const struct retrying_callers *retrying_callers = &judge->world->retrying_callers;
+    const rollout_message *rollout = team_find_open_rollout(team);
+    struct reach_case *known = case_of(judge, team);
+
+    for (unsigned i = 0; i < retrying_callers->count; i++) {
+        const bool can_report = rollout != NULL && known->can_complain_from_us[i] <= now(judge);
+        if (can_report &&
+            avoids_build(&retrying_callers->list[i], team, build_number_of(rollout->target_build->build_id))) {
+            known->avoided_us[i] = now(judge);
+        }
+        if (!can_report || now(judge) - known->avoided_us[i] > RETRY_GAP_US) {
+            known->reports_since_us[i] = now(judge);
+        }
+    }
+}
+
+static bool has_caller_kept_reporting(struct reach_judge *judge, const struct team *team)
+{
+    for (unsigned i = 0; i < judge->world->retrying_callers.count; i++) {
+        if (now(judge) - case_of(judge, team)->reports_since_us[i] > KEPT_REPORTING_US) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether trackers had the evidence that the build is unreachable. If it has answered before, only a complaint
+ * can show that. If silos report no calls, a caller must keep reporting each silo of the build. */
+static bool could_trackers_know(struct reach_judge *judge, const struct team *team, unsigned build)
+{
+    if (judge->world->has_unreported_calls) {
+        return has_caller_kept_reporting(judge, team);
+    }
+    return !case_of(judge, team)->has_answered[build] || could_any_caller_complain(judge, team);
+}
+
+/* Rule: an unreachable build does not complete, unless the team lets it skip. */
 void reach_judge_check_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
 {
     const unsigned build = build_number_of(rollout->target_build->build_id);
@@ -91,22 +146,22 @@ void reach_judge_check_completion(struct reach_judge *judge, const struct team *
         return;
     }
 
-    if (case_of(judge, team)->has_answered[build] && !could_any_caller_complain(judge, team)) {
-        judge->excused++;
-    } else {
+    if (could_trackers_know(judge, team, build)) {
         BROKEN(judge, "the unreachable build %c of %s completes", 'a' + build, team->service);
+    } else {
+        judge->excused++;
     }
 }
 
 /* ---- the time until the stop ---- */
 
-/* Returns whether callers complain about the target of a running rollout, the current build answers, and nothing else
- * is wrong. */
+/* Returns whether callers complain about the target of a running rollout, the current build reports its answers, and
+ * nothing else is wrong. */
 static bool must_stop_target(const struct reach_judge *judge, const struct team *team)
 {
     const rollout_message *rollout = team_find_open_rollout(team);
     if (!judge->world->faults_are_over || !judge->world->retrying_callers.note_silences || rollout == NULL ||
-        (int)rollout->state != ROLLOUT_STATE_RUNNING) {
+        (int)rollout->state != ROLLOUT_STATE_RUNNING || judge->world->has_unreported_calls) {
         return false;
     }
 
@@ -126,6 +181,9 @@ void reach_judge_turn(struct reach_judge *judge, const struct team *team)
     }
 
     update_complaint_times(judge, team);
+    if (judge->world->has_unreported_calls) {
+        update_report_times(judge, team);
+    }
 
     if (!must_stop_target(judge, team)) {
         known->excused_us = now(judge);

@@ -18,6 +18,10 @@ struct reach_case {
     /* From this time on, trackers must have received each caller's complaints. */
     int64_t can_complain_from_us[RETRYING_CALLERS];
 
+    /* When each caller last avoided all silos of the target, and since when it has done so with only short gaps. */
+    int64_t avoided_us[RETRYING_CALLERS];
+    int64_t reports_since_us[RETRYING_CALLERS];
+
     int64_t excused_us; /* The last time at which there was no build that trackers had to stop. */
 };
 

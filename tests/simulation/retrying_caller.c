@@ -132,7 +132,9 @@ static void try_call(struct retrying_callers *callers, struct retrying_caller *c
         return;
     }
 
-    pod_answer_calls(pod, is_quiet ? 1 : BUSY_CALLS);
+    if (!world->has_unreported_calls) {
+        pod_answer_calls(pod, is_quiet ? 1 : BUSY_CALLS);
+    }
     reach_judge_note_answer(&world->reach, team, silo->build);
     plan_next_call(callers, call, is_quiet);
 }

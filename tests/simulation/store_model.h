@@ -54,6 +54,7 @@ struct store_model {
     int64_t forward_steps_us; /* The sum of all forward steps of the store's clock. */
     int64_t lag_us;           /* How long a write takes to reach the standby. */
     int64_t lost_us;          /* The simulation's time of the last fail-over or emptying, or 0. */
+    int64_t emptied_us;       /* The same for the last emptying alone. */
     bool stepped;             /* A fault has stepped the clock since the last tick. */
     bool up;                  /* False while no tracker can reach the store. */
 

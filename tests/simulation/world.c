@@ -15,6 +15,7 @@
 
 #include "base/wire.h"
 #include "tests/simulation/operator_writes.h"
+#include "tests/simulation/ready_judge.h"
 
 #define BEGIN_US INT64_C(1769731200000000)
 #define STORY_US INT64_C(40000000)
@@ -47,6 +48,7 @@
 #define FAULT_FREE_SEEDS 8u  /* One in this many stories with homes has no faults. */
 #define AUTOMATIC_SEEDS 3u   /* One in this many releases starts its rollout automatically. */
 #define UNREACHABLE_SEEDS 3u /* One in this many stories of services has unreachable builds. */
+#define UNREPORTED_SEEDS 12u /* In one of this many, their silos also report no calls. */
 
 enum { ETAG_FIELD = 20 };
 
@@ -177,6 +179,10 @@ static bool check_change_with_judges(void *data, struct change *change)
         homes_judge_check_change(&world->homes, change);
     }
 
+    if (world->has_release || world->has_teams) {
+        ready_judge_check_change(world, change);
+    }
+
     if (world->has_release) {
         release_judge_check_change(&world->releases, change);
         decision_judge_check_change(&world->decisions, change);
@@ -242,6 +248,7 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->has_release = story == STORY_RELEASE;
     world->has_services = story == STORY_SERVICES;
     world->has_retrying_callers = world->has_services && seed % UNREACHABLE_SEEDS == 0;
+    world->has_unreported_calls = world->has_services && seed % UNREPORTED_SEEDS == 0;
     world->has_version_callers = story == STORY_CALLERS;
     world->has_teams = world->has_services || world->has_version_callers;
 

@@ -94,6 +94,7 @@ struct world {
     bool has_teams;            /* The story uses the pods of `teams` instead of `silos`. */
     bool has_services;         /* The teams' services share an actor type, and service_judge checks them. */
     bool has_retrying_callers; /* The story uses `retrying_callers`, and its bad builds are unreachable. */
+    bool has_unreported_calls; /* The silos report none of the calls of `retrying_callers`. */
     bool has_version_callers;  /* The story uses `version_callers` and `teardowns`. */
 
     bool loses_data;        /* Faults may fail the store over, or empty it. */
