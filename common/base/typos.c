@@ -2,11 +2,14 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/minmax.h"
 
 /* Only so many letters of each word are compared. */
 enum { LETTERS_MAX = 128 };
+
+#define VARIABLE_PREFIX "QVT"
 
 static bool is_same_letter(char a, char b)
 {
@@ -75,6 +78,11 @@ static size_t copy_without_underscores(char out[LETTERS_MAX], qvt_slice text)
 
 bool typos_is_near_miss(qvt_slice typed, const char *variable)
 {
+    const size_t prefix_len = strlen(VARIABLE_PREFIX);
+    if (typed.len < prefix_len || strncasecmp((const char *)typed.data, VARIABLE_PREFIX, prefix_len) != 0) {
+        return false;
+    }
+
     char a[LETTERS_MAX], b[LETTERS_MAX];
     const size_t a_len = copy_without_underscores(a, typed);
     const size_t b_len = copy_without_underscores(b, qvt_slice_text(variable));

@@ -17,7 +17,8 @@ size_t typos_count(const char *typed, const char *name);
  * TYPOS_TOO_MANY. */
 bool typos_is_nearer(const char *typed, const char *name, size_t *fewest);
 
-/* Whether `typed` differs from a variable's name only in letter case, in underscores, and in at most one typo. */
+/* Whether `typed` differs from a variable's name only in letter case, in underscores, and in at most one typo.
+ * It must begin with QVT, in any letter case, because a name such as QT_CONFIG belongs to another program. */
 bool typos_is_near_miss(qvt_slice typed, const char *variable);
 
 #endif

@@ -89,7 +89,7 @@ class LogsAndEnvironment(harness.TestCase):
         self.assertIn('QVT_CLUSTER: "two words"', self.refusal(QVT_CLUSTER="two words"))
 
     def test_it_refuses_the_local_tracker_if_the_name_of_the_variable_is_mistyped(self):
-        for name in "QVT_ENDPOINT", "QVT_END_POINTS", "qvt_endpoints", "QTV_ENDPOINTS":
+        for name in "QVT_ENDPOINT", "QVT_END_POINTS", "qvt_endpoints", "QVT_ENDPIONTS":
             with self.subTest(name):
                 refusal = self.refusal(**{name: "127.0.0.1:1"}, QVT_ENDPOINTS="")
                 self.assertRegex(refusal, f"{name} is set, .* rename the variable to QVT_ENDPOINTS")

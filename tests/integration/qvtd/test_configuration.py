@@ -185,7 +185,8 @@ class Configuration(harness.TestCase):
 
     def test_other_unknown_variables_stop_no_tracker(self):
         others = {"QVT_LOGLEVEL": "debug", "QVT_AUTH_PATH": "a", "QVT_STORE_NET": "10.9.8", "QVT_TLSCERT": "",
-                  "QVT_CLIENT_TLS_KEY": "a", "QVT_STORE_PORT": "tcp://10.0.0.1:1", "QVT_TLS_SERVICE_HOST": "10.0.0.1"}
+                  "QVT_CLIENT_TLS_KEY": "a", "QVT_STORE_PORT": "tcp://10.0.0.1:1", "QVT_TLS_SERVICE_HOST": "10.0.0.1",
+                  "QT_CONFIG": "release"}
         self.assertEqual("10s", self.cache_ttl(environment=others))
 
     def test_every_flag_is_a_variable_and_a_key(self):

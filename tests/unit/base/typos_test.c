@@ -48,11 +48,19 @@ static bool is_near_auth_file(const char *typed)
 
 static void a_near_miss_has_one_typo_beside_its_case_and_its_underscores(void)
 {
-    CU_ASSERT(is_near_auth_file("QVT_AUTHFILE") && is_near_auth_file("_qvt__auth_file"));
+    CU_ASSERT(is_near_auth_file("QVT_AUTHFILE") && is_near_auth_file("qvt__auth_file_"));
     CU_ASSERT(is_near_auth_file("QVT_AUTH_FILES") && is_near_auth_file("qvtathfile"));
     CU_ASSERT(!is_near_auth_file("QVT_AUTH_FI") && !is_near_auth_file("AUTH_FILE") && !is_near_auth_file(""));
 }
 
-SUITE_MAIN("base/typos", SUITE_CASE(a_near_miss_has_one_typo_beside_its_case_and_its_underscores),
-           SUITE_CASE(each_edit_is_one_typo), SUITE_CASE(a_third_of_the_letters_may_be_wrong),
-           SUITE_CASE(a_very_long_word_is_far_from_a_short_name), SUITE_CASE(the_first_of_equally_near_names_wins))
+static void a_variable_of_another_program_is_no_near_miss(void)
+{
+    CU_ASSERT_FALSE(typos_is_near_miss(qvt_slice_text("QT_CONFIG"), "QVT_CONFIG"));
+    CU_ASSERT(!is_near_auth_file("VT_AUTH_FILE") && !is_near_auth_file("QTV_AUTH_FILE"));
+    CU_ASSERT(!is_near_auth_file("_QVT_AUTH_FILE") && !is_near_auth_file("QV"));
+}
+
+SUITE_MAIN("base/typos", SUITE_CASE(a_variable_of_another_program_is_no_near_miss),
+           SUITE_CASE(a_near_miss_has_one_typo_beside_its_case_and_its_underscores), SUITE_CASE(each_edit_is_one_typo),
+           SUITE_CASE(a_third_of_the_letters_may_be_wrong), SUITE_CASE(a_very_long_word_is_far_from_a_short_name),
+           SUITE_CASE(the_first_of_equally_near_names_wins))
