@@ -40,7 +40,7 @@ print_secret() {
     done
 }
 
-[ -s ca.crt ] || make_certificate ca -days 3650 -subj '/CN=qvt authority'
+[ -s ca.crt ] || make_certificate ca -days 3650 -subj '/CN=qvt authority' -addext keyUsage=critical,keyCertSign
 make_certificate tls -days 365 -subj /CN=qvtd -CA ca.crt -CAkey ca.key -addext basicConstraints=critical,CA:FALSE \
     -addext "subjectAltName=$(names_of qvtd),$(names_of qvtd-stable),DNS:localhost,IP:127.0.0.1"
 [ -s redis.password ] || openssl rand -hex 32 >redis.password

@@ -139,6 +139,8 @@ class Tours(Reader):
 
     def test_a_secured_tracker(self):
         self.follow(section(read("tasks/secure.md"), "1. Make a CA and a certificate", "If the tracker is a service"))
+        # Python checks as strictly since 3.13.
+        self.succeed("openssl verify -x509_strict -CAfile authority.pem server.pem")
 
     def test_several_trackers(self):
         self.follow(read("tasks/several-trackers.md"))
