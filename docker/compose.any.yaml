@@ -20,6 +20,8 @@ x-any: &any
   pull_policy: never
   environment:
     QVT_ENDPOINTS: qvtd:7070
+    # The tracker has no TLS. Without this variable, a client with a token would refuse to start.
+    QVT_CLIENT_TLS: "false"
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -65,6 +65,8 @@ x-silo: &silo
   image: qvt-silo:${QVT_TAG:-latest}
   environment:
     QVT_ENDPOINTS: qvtd-1:7070,qvtd-2:7070,qvtd-3:7070
+    # The trackers have no TLS. Without this variable, a client with a token would refuse to start.
+    QVT_CLIENT_TLS: "false"
   networks: [default]
   depends_on: &tracker
     qvtd-1: {condition: service_healthy}

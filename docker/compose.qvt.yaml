@@ -29,7 +29,8 @@ services:
       qvtctl route haproxy ${QVT_APP:?set it in qvt.env to the name of your service}
       --run --listen [::]:${QVT_APP_PORT:?set it in qvt.env to the port inside your container}
       --state /var/lib/qvt/routes ${QVT_PROXY_FLAGS:---cookie visitor}
-    environment: {QVT_ENDPOINTS: "qvt-tracker:7070"}
+    # The tracker has no TLS. Without QVT_CLIENT_TLS, a proxy or an agent with a token would refuse to start.
+    environment: {QVT_ENDPOINTS: "qvt-tracker:7070", QVT_CLIENT_TLS: "false"}
     ports:
       - "${QVT_PUBLISH:?set it in qvt.env to the address that your service published, such as 127.0.0.1:8000}:${QVT_APP_PORT:-}"
     networks: ["${QVT_APP_NETWORK:-default}", qvt-control]
@@ -40,7 +41,7 @@ services:
   qvt-agent:
     <<: *qvt
     command: qvtctl agent compose ${QVT_APP:-}:${QVT_APP_PORT:-} ${QVT_AGENT_FLAGS:-}
-    environment: {QVT_ENDPOINTS: "qvt-tracker:7070"}
+    environment: {QVT_ENDPOINTS: "qvt-tracker:7070", QVT_CLIENT_TLS: "false"}
     networks: ["${QVT_APP_NETWORK:-default}", qvt-control]
     # Root owns the socket. The socket's group would do too, but its number differs between hosts.
     user: "0:0"

@@ -55,6 +55,7 @@ qvt_library(qvt_client
         core/loop.c
         core/method_counts.c
         core/options.c
+        core/plain_token.c
         core/query.c
         core/reconnect.c
         core/registration.c

@@ -98,7 +98,7 @@ static qvt_status open_link(qvt_client *client, qvt_error *error)
     struct environment environment = {.tls = false};
     QVT_TRY(choose_cluster(client, error));
     if (options->endpoint_count > 0 && options->endpoints != NULL) {
-        /* The variables for TLS and tokens are not read, because they may be meant for another tracker. */
+        /* The variables give no TLS and no token here, because they may be meant for another tracker. */
         return open_endpoints(client, options->endpoints, options->endpoint_count, &environment, error);
     }
 

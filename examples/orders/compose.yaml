@@ -30,7 +30,8 @@ services:
     image: qvt-silo:${QVT_TAG:-latest}
     entrypoint: orders_silo
     scale: 3
-    environment: {QVT_ENDPOINTS: "qvtd:7070", QVT_SERVICE: orders}
+    # The tracker has no TLS. Without QVT_CLIENT_TLS, a client with a token would refuse to start.
+    environment: {QVT_ENDPOINTS: "qvtd:7070", QVT_CLIENT_TLS: "false", QVT_SERVICE: orders}
     depends_on: [qvtd]
     stop_grace_period: 90s
 
@@ -40,7 +41,7 @@ services:
     entrypoint: orders_caller
     # The caller has no handler for SIGTERM, so it would ignore that signal as process 1.
     init: true
-    environment: {QVT_ENDPOINTS: "qvtd:7070"}
+    environment: {QVT_ENDPOINTS: "qvtd:7070", QVT_CLIENT_TLS: "false"}
     depends_on: [orders]
 
 volumes:

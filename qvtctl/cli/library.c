@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/entropy.h"
 #include "base/secrets.h"
 #include "base/trim.h"
+#include "client/lib/core/plain_token.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/request.h"
 #include "rules/cluster_name.h"
@@ -17,14 +19,18 @@ static void read_endpoints(qvt_client_options *options, struct arena *memory, co
     options->endpoints = endpoints;
 }
 
-/* libqvt does not read the environment if it gets endpoints, so it would not notice an empty variable for TLS. */
-static qvt_status check_token(const struct settings *settings, qvt_error *error)
+/* libqvt would find the same faults, but only after a proxy has begun to change HAProxy. */
+static qvt_status check_token(const qvt_client_options *options, const struct settings *settings, qvt_error *error)
 {
     char header[AUTHORIZATION_MAX];
-    const qvt_status status = environment_authorize(header, settings->environment, NULL, settings->token_file,
-                                                    command_uses_tls(settings), error);
+    QVT_TRY(environment_authorize(header, settings->environment, NULL, settings->token_file, error));
+    const bool has_token = header[0] != '\0';
     secrets_wipe(header, sizeof header);
-    return status;
+
+    if (!has_token || command_uses_tls(settings)) {
+        return QVT_OK;
+    }
+    return plain_token_check(options->endpoints, options->endpoint_count, "QVT_CLIENT_TLS_CA", error);
 }
 
 enum exit_code library_options(qvt_client_options *out, const struct invocation *invocation)
@@ -37,7 +43,7 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
     if (out->endpoint_count == 0) {
         return report(EXIT_USAGE, "--endpoint is empty");
     }
-    if (command_check_endpoints(settings, &error) != QVT_OK || check_token(settings, &error) != QVT_OK) {
+    if (command_check_endpoints(settings, &error) != QVT_OK || check_token(out, settings, &error) != QVT_OK) {
         (void)report_error(&error);
         return EXIT_USAGE;
     }

@@ -19,6 +19,7 @@
 #include "base/secrets.h"
 #include "base/trace.h"
 #include "base/trim.h"
+#include "client/lib/core/plain_token.h"
 #include "client/lib/core/tracker_error.h"
 #include "qvtctl/cli/failover.h"
 #include "qvtctl/cli/output/report.h"
@@ -50,7 +51,8 @@ static qvt_status read_tls(qvt_rpc_tls **out, const struct settings *settings, q
     return qvt_rpc_tls_new_client(out, &options, error);
 }
 
-static qvt_status add_channels(struct session *session, qvt_rpc_channel_options options, qvt_error *error)
+static qvt_status add_channels(struct session *session, qvt_rpc_channel_options options, bool has_token,
+                               qvt_error *error)
 {
     const char *endpoints[SESSION_CHANNELS_MAX];
     char *list = request_copy_text(&session->memory, session->settings->endpoints);
@@ -59,6 +61,9 @@ static qvt_status add_channels(struct session *session, qvt_rpc_channel_options 
         return qvt_error_field(error, "endpoint", "no endpoint given");
     }
     QVT_TRY(command_check_endpoints(session->settings, error));
+    if (has_token && options.tls == NULL) {
+        QVT_TRY(plain_token_check(endpoints, count, "QVT_CLIENT_TLS_CA", error));
+    }
 
     const uint32_t timeout_ms = command_milliseconds(session->settings->timeout, 0);
     if (timeout_ms > 0) {
@@ -81,8 +86,8 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
     qvt_rpc_metadata_entry entries[2];
 
     QVT_TRY(read_tls(&options.tls, session->settings, error));
-    qvt_status status = environment_authorize(header, session->settings->environment, NULL,
-                                              session->settings->token_file, options.tls != NULL, error);
+    qvt_status status =
+        environment_authorize(header, session->settings->environment, NULL, session->settings->token_file, error);
     if (status != QVT_OK) {
         qvt_rpc_tls_unref(options.tls);
         return status;
@@ -100,7 +105,7 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
             (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
     }
 
-    status = add_channels(session, options, error);
+    status = add_channels(session, options, header[0] != '\0', error);
     secrets_wipe(header, sizeof header);
     qvt_rpc_tls_unref(options.tls);
     return status;

@@ -345,6 +345,12 @@ class Releases(harness.TestCase):
         self.assertEqual(container["securityContext"],
                          {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": False, "capabilities": {"drop": ["ALL"]}})
 
+    def test_the_certificates_pass_a_strict_check(self):
+        run("openssl", "verify", "-x509_strict", "-CAfile", self.secrets / "ca.crt", self.secrets / "tls.crt")
+
+    def test_the_notes_name_the_variable_for_tokens_without_tls(self):
+        self.assertIn("QVT_CLIENT_TLS=false", helm("install", "qvtd", CHART, values={"insecure": True, "tls": {"secret": ""}}))
+
     def test_without_secrets_everybody_gets_in(self):
         plane.ask("POST", f"{CORE}/persistentvolumeclaims", {
             "metadata": {"name": "mine"},

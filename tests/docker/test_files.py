@@ -26,6 +26,14 @@ class Files(unittest.TestCase):
                 if "profiles" not in service:
                     self.assertIn(builders[0], [name, *service.get("depends_on", [])], f"{name} in {file}")
 
+    def test_each_client_may_send_a_token_to_its_tracker_without_tls(self):
+        clients = {}
+        for file in *project.ROOT.glob("docker/compose*.yaml"), project.ROOT / "examples/orders/compose.yaml":
+            for name, service in yaml.safe_load(file.read_text())["services"].items():
+                if "QVT_ENDPOINTS" in service.get("environment", {}):
+                    clients[f"{name} in {file.name}"] = service["environment"].get("QVT_CLIENT_TLS")
+        self.assertEqual({"false"}, set(clients.values()), clients)
+
     def test_each_documented_command_names_the_project(self):
         """Without a name, the project would be called `docker`, and share its volumes with other projects of that name."""
         found = project.run("git", "grep", "-n", "-E", "compose .*-f docker/", "--", ":!tests", cwd=project.ROOT).stdout

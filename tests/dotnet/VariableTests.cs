@@ -1,6 +1,6 @@
 namespace Tests;
 
-/// <summary>QVT_CLUSTER and QVT_ENDPOINTS. The tests run alone, because they change the environment.</summary>
+/// <summary>The QVT_ variables. The tests run alone, because they change the environment.</summary>
 [Collection("alone")]
 public sealed class VariableTests : SiloTest
 {
@@ -8,6 +8,8 @@ public sealed class VariableTests : SiloTest
     {
         Environment.SetEnvironmentVariable("QVT_CLUSTER", null);
         Environment.SetEnvironmentVariable("QVT_ENDPOINT", null);
+        Environment.SetEnvironmentVariable("QVT_CLIENT_TLS", null);
+        Environment.SetEnvironmentVariable("QVT_CLIENT_TLS_CA", null);
         return base.DisposeAsync();
     }
 
@@ -92,6 +94,41 @@ public sealed class VariableTests : SiloTest
 
         Assert.Contains("orleans-1", await Qvtctl($"silo list --cluster {cluster}"));
         Assert.Null(await RecordOf("orleans-1"));
+    }
+
+    // A client connects only at its first call, so these tests reach no address.
+    [Theory]
+    [InlineData("tracker.invalid:7070", null)]
+    [InlineData("tracker.invalid:7070", " ")]
+    [InlineData("http://192.0.2.1:7070", null)]
+    [InlineData("dns:///localhost.invalid:7070", null)]
+    [InlineData("127.0.0.1.invalid:7070", null)]
+    [InlineData("localhost:7070,[2001:db8::1]:7070", null)]
+    [InlineData("https://tracker.invalid,http://tracker.invalid", null)]
+    public void ATokenDoesNotLeaveTheMachineWithoutTls(string endpoints, string? tls)
+    {
+        Environment.SetEnvironmentVariable("QVT_CLIENT_TLS", tls);
+        Environment.SetEnvironmentVariable("QVT_CLIENT_TLS_CA", " ");
+        var options = new TrackerOptions { Endpoints = endpoints, Token = "secret" };
+
+        var error = Assert.Throws<ArgumentException>(() => new TrackerClient(options));
+        Assert.EndsWith("allow plain text with QVT_CLIENT_TLS=false", error.Message);
+        Assert.DoesNotContain("secret", error.ToString());
+    }
+
+    [Theory]
+    [InlineData("LocalHost:7070,http://127.8.0.1:7070,[::1]:7070,[::ffff:127.0.0.2]:7070", "secret", null)]
+    [InlineData("https://tracker.invalid,dns:///localhost:7070", "secret", null)]
+    [InlineData("tracker.invalid:7070", "secret", "true")]
+    [InlineData("tracker.invalid:7070", "secret", "false")]
+    [InlineData("http://tracker.invalid:7070", "secret", "\"Off\"")]
+    [InlineData("tracker.invalid:7070", null, null)]
+    public void AClientStartsIfItsTokenIsSafeOrPlainTextIsAllowed(string endpoints, string? token, string? tls)
+    {
+        Environment.SetEnvironmentVariable("QVT_CLIENT_TLS", tls);
+        var options = new TrackerOptions { Endpoints = endpoints, Token = token };
+
+        Assert.Null(Record.Exception(() => new TrackerClient(options).Dispose()));
     }
 
     [Fact]

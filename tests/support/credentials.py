@@ -15,3 +15,8 @@ def new_token(name, role, clusters, silos=None, types=None, services=None):
     words += ["--services", services] if services else []
     done = harness.qvtctl(*words, "-o", "json", check=True, timeout_s=None)
     return json.loads(done.stdout)["token"], json.loads(done.stdout)["line"]
+
+
+def beyond_loopback(endpoint):
+    """The same port at 0.0.0.0. Linux connects that to loopback, but a client takes it for another machine."""
+    return endpoint.replace("127.0.0.1", "0.0.0.0")

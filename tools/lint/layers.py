@@ -58,8 +58,8 @@ MAY_INCLUDE = {
     "client/lib/local": THIN_CLIENT,
     "client/lib/host": THIN_CLIENT + ["client/lib/local"],
     "client/lib/client_new.c": THIN_CLIENT + ["client/lib/local"],
-    # qvtctl and libqvt use one rule to tell a tracker from another program.
-    "qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
+    # qvtctl and libqvt use one rule to tell a tracker from another program, and one for tokens without TLS.
+    "qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h", "client/lib/core/plain_token.h"],
     "qvtctl/rollout": BELOW_CLI + ["qvtctl/cli"],
     "qvtctl/system": BELOW_CLI + ["qvtctl/cli"],
     "qvtctl/wrapper": BELOW_CLI + ["qvtctl/cli", "qvtctl/system", "client/lib/host/life/detached.h", "client/lib/host/homes/arrivals.h"],

@@ -1,3 +1,4 @@
+using System.Net;
 using Grpc.Core;
 
 namespace Quark.Version.Client;
@@ -19,6 +20,11 @@ internal sealed class BearerToken
         {
             token = Check(text.Trim());
         }
+
+        if (token is not null && !options.AllowsPlainToken)
+        {
+            RefusePlainText(Channels.ParseEndpoints(options));
+        }
     }
 
     public Metadata Headers()
@@ -35,6 +41,27 @@ internal sealed class BearerToken
             // Somebody is replacing the file. The last token serves until the new one is there.
         }
         return token is null ? [] : [new("authorization", $"Bearer {token}")];
+    }
+
+    private static void RefusePlainText(Uri[] endpoints)
+    {
+        if (Array.Find(endpoints, url => url.Scheme != Uri.UriSchemeHttps && !IsLoopback(url)) is { } exposed)
+        {
+            throw new ArgumentException(
+                $"The token would go to {exposed.Host}:{exposed.Port} without TLS; "
+                    + "use https://, or allow plain text with QVT_CLIENT_TLS=false"
+            );
+        }
+    }
+
+    // Only the text counts, so that a change in DNS stops no client.
+    private static bool IsLoopback(Uri endpoint)
+    {
+        if (IPAddress.TryParse(endpoint.IdnHost, out IPAddress? ip))
+        {
+            return IPAddress.IsLoopback(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip);
+        }
+        return endpoint.IdnHost == "localhost";
     }
 
     private static string Read(string file) =>

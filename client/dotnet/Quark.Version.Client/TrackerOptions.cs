@@ -26,7 +26,10 @@ public partial class TrackerOptions
         set;
     }
 
-    /// <summary>The token. If neither this nor <see cref="TokenFile"/> is set, the client takes QVT_TOKEN.</summary>
+    /// <summary>
+    /// The token. If neither this nor <see cref="TokenFile"/> is set, the client takes QVT_TOKEN. With a token, each
+    /// endpoint without TLS must be <c>localhost</c> or a loopback address, unless QVT_CLIENT_TLS is false.
+    /// </summary>
     public string? Token { get; set; }
 
     /// <summary>
@@ -37,35 +40,32 @@ public partial class TrackerOptions
     /// <summary>
     /// Whether <c>HOST:PORT</c> means TLS. Every other TLS option turns it on too. Default: QVT_CLIENT_TLS.
     /// </summary>
-    public bool Tls { get; set; } =
-        TlsVariable("QVT_CLIENT_TLS")?.ToLowerInvariant() switch
-        {
-            null or "false" or "0" or "no" or "off" => false,
-            "true" or "1" or "yes" or "on" => true,
-            var other => throw new ArgumentException($"QVT_CLIENT_TLS is \"{other}\"; it must be true or false"),
-        };
+    public bool Tls { get; set; } = ReadTlsSwitch() == true;
 
     /// <summary>
     /// A PEM file of authorities to trust in place of those of the system. Default: QVT_CLIENT_TLS_CA.
     /// </summary>
-    public string? TlsCa { get; set; } = TlsVariable("QVT_CLIENT_TLS_CA");
+    public string? TlsCa { get; set; } = Variable("QVT_CLIENT_TLS_CA");
 
     /// <summary>A PEM file with the client's certificate and its chain. Default: QVT_CLIENT_TLS_CERT.</summary>
-    public string? TlsCert { get; set; } = TlsVariable("QVT_CLIENT_TLS_CERT");
+    public string? TlsCert { get; set; } = Variable("QVT_CLIENT_TLS_CERT");
 
     /// <summary>A PEM file with the key of <see cref="TlsCert"/>. Default: QVT_CLIENT_TLS_KEY.</summary>
-    public string? TlsKey { get; set; } = TlsVariable("QVT_CLIENT_TLS_KEY");
+    public string? TlsKey { get; set; } = Variable("QVT_CLIENT_TLS_KEY");
 
     /// <summary>
     /// The name in the tracker's certificate, if it is not the host. Default: QVT_CLIENT_TLS_SERVER_NAME.
     /// </summary>
-    public string? TlsServerName { get; set; } = TlsVariable("QVT_CLIENT_TLS_SERVER_NAME");
+    public string? TlsServerName { get; set; } = Variable("QVT_CLIENT_TLS_SERVER_NAME");
 
     /// <summary>
     /// How long the trackers may take to answer one call.
     /// After a third of it at the latest, the client also asks the next tracker.
     /// </summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether a token may go to another machine without TLS.</summary>
+    internal bool AllowsPlainToken { get; } = ReadTlsSwitch() == false;
 
     /// <summary>
     /// Checks names, numbers and times. <see cref="TrackerClient"/> calls this, and checks addresses and files.
@@ -97,8 +97,15 @@ public partial class TrackerOptions
     /// <summary>Null if the variable is not set, or if nothing is left of it without blanks and quotes.</summary>
     internal static string? Variable(string name) => TrimmedVariable(name) is { Length: > 0 } value ? value : null;
 
-    // An empty value is refused later. If it meant "no TLS", a slip in a deployment would send the token in the clear.
-    private static string? TlsVariable(string name) => TrimmedVariable(name);
+    /// <summary>Null if QVT_CLIENT_TLS is not set.</summary>
+    private static bool? ReadTlsSwitch() =>
+        Variable("QVT_CLIENT_TLS")?.ToLowerInvariant() switch
+        {
+            null => null,
+            "false" or "0" or "no" or "off" => false,
+            "true" or "1" or "yes" or "on" => true,
+            var other => throw new ArgumentException($"QVT_CLIENT_TLS is \"{other}\"; it must be true or false"),
+        };
 
     // Docker's --env-file leaves the quotes around a value. libqvt and qvtctl remove them too.
     private static string? TrimmedVariable(string name)

@@ -106,7 +106,9 @@ typedef struct qvt_client_options {
     bool tls;
     /* A token ("qvt_…") that proves who calls. It is sent with every call and written nowhere. NULL: none; but if the
      * endpoints come from $QVT_ENDPOINTS, the first line of the file $QVT_TOKEN_FILE, else $QVT_TOKEN. The client reads
-     * that file again when it changes. */
+     * that file again when it changes.
+     * With a token and without TLS, qvt_client_new fails unless each endpoint is localhost or a loopback address.
+     * QVT_CLIENT_TLS=false allows all endpoints, also those of these options. */
     const char *token;
     /* The tracker drains the silo, and the drain is in another phase than before. left_ms is how long the silo may
      * still take. From UNREACHABLE on, save the actors, refuse calls that would activate new ones, and then call

@@ -10,6 +10,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/lib/core/client.h"
+#include "client/lib/core/plain_token.h"
 #include "client/lib/core/remote_call.h"
 #include "rpc/call/channel.h"
 #include "rules/message_size.h"
@@ -167,8 +168,11 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     channel.backoff_first_ms = min_u32(options->reconnect_max_ms, RECONNECT_FIRST_MS);
 
     QVT_TRY(read_tls(&channel.tls, options, environment, error));
-    status =
-        headers_init(&client->headers, environment, options->token, options->token_file, channel.tls != NULL, error);
+    status = headers_init(&client->headers, environment, options->token, options->token_file, error);
+    if (status == QVT_OK && channel.tls == NULL && client->headers.authorization[0] != '\0') {
+        const char *tls_setting = environment->endpoints != NULL ? "QVT_CLIENT_TLS_CA" : "tls_authority_file";
+        status = plain_token_check(endpoints, count, tls_setting, error);
+    }
     if (status == QVT_OK) {
         status = qvt_rpc_channel_new(&client->link.channel, client->runtime, endpoints, count, &channel, error);
     }

@@ -13,7 +13,7 @@ static uint64_t stamp_token_file(const struct headers *headers)
 }
 
 qvt_status headers_init(struct headers *headers, const struct environment *environment, const char *token,
-                        const char *file, bool has_tls, qvt_error *error)
+                        const char *file, qvt_error *error)
 {
     if (file == NULL) {
         file = environment->token_file;
@@ -26,7 +26,7 @@ qvt_status headers_init(struct headers *headers, const struct environment *envir
     }
 
     headers->stamp = stamp_token_file(headers);
-    return environment_authorize(headers->authorization, environment, token, file, has_tls, error);
+    return environment_authorize(headers->authorization, environment, token, file, error);
 }
 
 static void renew_token(struct headers *headers)
@@ -38,7 +38,7 @@ static void renew_token(struct headers *headers)
 
     const struct environment only_file = {.token_file = headers->token_file};
     char renewed[AUTHORIZATION_MAX] = "";
-    if (environment_authorize(renewed, &only_file, NULL, NULL, false, NULL) == QVT_OK) {
+    if (environment_authorize(renewed, &only_file, NULL, NULL, NULL) == QVT_OK) {
         memcpy(headers->authorization, renewed, sizeof renewed);
         headers->stamp = stamp;
     }

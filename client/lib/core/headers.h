@@ -16,7 +16,7 @@ struct headers {
 
 /* Chooses the token as environment_authorize does. Returns the same errors, or NO_MEMORY. */
 QVT_MUST_CHECK qvt_status headers_init(struct headers *headers, const struct environment *environment,
-                                       const char *token, const char *file, bool has_tls, qvt_error *error);
+                                       const char *token, const char *file, qvt_error *error);
 
 /* The headers of a call that begins now; borrowed until the next call. Reads the token again if its file has changed.
  * If the file holds no token, the previous token stays. trace may be NULL. */

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from imports import harness
 from certificates import Authority
+from credentials import beyond_loopback, new_token
 
 
 class LogsAndEnvironment(harness.TestCase):
@@ -96,6 +97,15 @@ class LogsAndEnvironment(harness.TestCase):
 
     def test_a_mistyped_variable_beside_the_right_one_is_only_logged(self):
         self.reads(self.silo(QVT_ENDPOINT="127.0.0.1:1", QVT_ENDPOINTS="local"), "local_tracker")
+
+    def test_a_token_leaves_the_machine_without_tls_only_if_the_variable_allows_it(self):
+        token, line = new_token("silos", "silo", "*", silos="*")
+        Path(self.folder, "auth").write_text(line + "\n")
+        server = self.serve("--auth-file", f"{self.folder}/auth")
+        plain = {"QVT_ENDPOINTS": beyond_loopback(server.grpc), "QVT_TOKEN": token}
+
+        self.assertRegex(self.refusal(**plain), "without TLS: .* QVT_CLIENT_TLS_CA, .* QVT_CLIENT_TLS=false")
+        self.reads(self.silo(**plain, QVT_CLIENT_TLS="false"), "silo registered")
 
     def test_tls_and_a_token_come_from_the_environment(self):
         authority = Authority(self.folder, "Test authority")

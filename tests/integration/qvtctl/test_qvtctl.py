@@ -10,10 +10,12 @@ import signal
 import subprocess
 import unittest
 from concurrent import futures
+from pathlib import Path
 
 import grpc
 
 from imports import harness
+from credentials import beyond_loopback, new_token
 from exit_codes import DONE, NOT_FOUND, REFUSED, UNREACHABLE, USAGE
 from faults import frozen
 from harness import qvtctl
@@ -544,13 +546,32 @@ class Failures(QvtctlTestCase):
         self.assertEqual(USAGE, code)
         self.assertIn("QVT_CLIENT_TLS is neither true nor false", err)
 
-    def test_an_empty_variable_counts_as_unset_but_shows_nobody_a_token(self):
+    def test_an_empty_variable_counts_as_unset_and_lets_no_token_leave_the_machine(self):
         for name in ("", "_CA", "_CERT", "_KEY", "_SERVER_NAME"):
-            environment = {"QVT_ENDPOINTS": self.server.grpc, f"QVT_CLIENT_TLS{name}": ""}
+            environment = {"QVT_ENDPOINTS": beyond_loopback(self.server.grpc), f"QVT_CLIENT_TLS{name}": ""}
             self.assertEqual((DONE, ""), qvtctl("status", environment=environment)[::2])
             code, _, err = qvtctl("status", environment={**environment, "QVT_TOKEN": "qvt_0a_b1"})
             self.assertEqual(USAGE, code)
-            self.assertIn(f"QVT_CLIENT_TLS{name} is empty, and without TLS others can read the token", err)
+            self.assertIn("without TLS", err)
+
+    def test_a_token_leaves_the_machine_without_tls_only_if_the_variable_allows_it(self):
+        token, line = new_token("ops", "admin", "*")
+        Path(self.folder, "credentials").write_text(f"{line}\n")
+        server = self.serve(f"--auth-file={self.folder}/credentials")
+        far = beyond_loopback(server.grpc)
+        wrapper = "silo run --port 1 --service a --build 1 -- true"
+        plain = {"QVT_ENDPOINTS": f"{server.grpc},{far}", "QVT_TOKEN": token}
+        refusal = f"^qvtctl: .*the token would go to {far} without TLS: .*QVT_CLIENT_TLS_CA, .* QVT_CLIENT_TLS=false"
+
+        for command in ("policy update --mode backward", "watch", "release a 1 --start true --stop true", wrapper,
+                        "route haproxy a --cookie visitor"):
+            with self.subTest(command):
+                code, _, err = qvtctl(*command.split(), environment=plain)
+                self.assertEqual(USAGE, code, err)
+                self.assertRegex(err, refusal)
+
+        for command in "policy update --mode backward", wrapper:
+            qvtctl(*command.split(), environment={**plain, "QVT_ENDPOINTS": far, "QVT_CLIENT_TLS": "false"}, check=True)
 
     def test_an_unknown_variable_is_a_warning(self):
         for name in ("QVT_ENDPOINT", "QVT_CLUSTERS", "QVT_CLIENT_CA"):
