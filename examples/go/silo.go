@@ -3,6 +3,7 @@
 // usage: silo ENDPOINT[,ENDPOINT...] SILO-ID PORT; docs/reference/languages.md says how to build it.
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
+// Without TLS, the token goes only to this machine, unless QVT_CLIENT_TLS is false.
 // QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit.
 package main
 
@@ -103,25 +104,52 @@ func (c *calls) report() (uint64, []*tracker.CallCount) {
 	return c.number, c.unanswered
 }
 
-// bearer sends a token with each call, and only over TLS.
+// bearer sends a token with each call.
 type bearer string
 
 func (token bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
 	return map[string]string{"authorization": "Bearer " + string(token)}, nil
 }
 
-func (bearer) RequireTransportSecurity() bool { return true }
+// RequireTransportSecurity is false, because refusePlainToken decides where a token may go without TLS.
+func (bearer) RequireTransportSecurity() bool { return false }
+
+func isLoopback(endpoint string) bool {
+	host, _, _ := net.SplitHostPort(strings.TrimPrefix(endpoint, "dns:///"))
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// refusePlainToken fails if others could read the token on the network.
+func refusePlainToken(endpoints []string) error {
+	switch strings.ToLower(os.Getenv("QVT_CLIENT_TLS")) {
+	case "false", "no", "off", "0":
+		return nil
+	}
+	if os.Getenv("QVT_CLIENT_TLS_CA") != "" || os.Getenv("QVT_TOKEN_FILE") == "" {
+		return nil
+	}
+	for _, endpoint := range endpoints {
+		if !isLoopback(endpoint) {
+			return fmt.Errorf("the token would go to %s without TLS: "+
+				"set QVT_CLIENT_TLS_CA, or allow plain text with QVT_CLIENT_TLS=false", endpoint)
+		}
+	}
+	return nil
+}
 
 func connect(endpoint string) (*grpc.ClientConn, error) {
 	authority, tokenFile := os.Getenv("QVT_CLIENT_TLS_CA"), os.Getenv("QVT_TOKEN_FILE")
-	if authority == "" {
-		return grpc.Dial(endpoint, grpc.WithInsecure())
+	transport := grpc.WithInsecure()
+	if authority != "" {
+		tls, err := credentials.NewClientTLSFromFile(authority, "")
+		if err != nil {
+			return nil, err
+		}
+		transport = grpc.WithTransportCredentials(tls)
 	}
-	tls, err := credentials.NewClientTLSFromFile(authority, "")
-	if err != nil {
-		return nil, err
-	}
-	options := []grpc.DialOption{grpc.WithTransportCredentials(tls)}
+
+	// Without WithNoProxy, the calls would go to the web proxy of https_proxy.
+	options := []grpc.DialOption{transport, grpc.WithNoProxy()}
 	if tokenFile != "" {
 		token, err := os.ReadFile(tokenFile)
 		if err != nil {
@@ -316,6 +344,7 @@ func main() {
 	check(err)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	s := &silo{trackers: &trackers{endpoints: strings.Split(os.Args[1], ",")}, instanceID: make([]byte, 16)}
+	check(refusePlainToken(s.trackers.endpoints))
 	check(s.trackers.turn())
 	s.client, s.calls.counted = tracker.NewVersionTrackerClient(s.trackers), noCalls()
 	_, err = rand.Read(s.instanceID)

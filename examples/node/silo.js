@@ -6,10 +6,12 @@
 //     node examples/node/silo.js localhost:7070 orders-1 11111 proto
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
+// Without TLS, the token goes only to this machine, unless QVT_CLIENT_TLS is false.
 // QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit.
 
 const crypto = require('crypto');
 const fs = require('fs');
+const net = require('net');
 const path = require('path');
 const { setTimeout: sleep } = require('timers/promises');
 const { promisify } = require('util');
@@ -44,6 +46,7 @@ const silo = {
 };
 const instanceId = crypto.randomBytes(16); // picked once a process: makes retries harmless
 let tracker;
+let metadata; // of each call
 let held;
 let claim; // After a loss of data, the claims of the silos tell the tracker which build is current and which is rejected.
 let ttlMs;
@@ -76,18 +79,37 @@ async function serve(work) {
 }
 
 function credentials() {
-  const { QVT_CLIENT_TLS_CA: authority, QVT_TOKEN_FILE: tokenFile } = process.env;
-  if (!authority) {
-    return grpc.credentials.createInsecure();
+  const authority = process.env.QVT_CLIENT_TLS_CA;
+  return authority ? grpc.credentials.createSsl(fs.readFileSync(authority)) : grpc.credentials.createInsecure();
+}
+
+/** @returns {grpc.Metadata} */
+function readToken() {
+  const withToken = new grpc.Metadata();
+  if (process.env.QVT_TOKEN_FILE) {
+    withToken.set('authorization', `Bearer ${fs.readFileSync(process.env.QVT_TOKEN_FILE, 'utf8').trim()}`);
   }
-  const tls = grpc.credentials.createSsl(fs.readFileSync(authority));
-  if (!tokenFile) {
-    return tls;
+  return withToken;
+}
+
+/**
+ * @param {string} endpoint
+ * @returns {boolean}
+ */
+function isLoopback(endpoint) {
+  const host = endpoint.replace(/^dns:\/\/\//, '').replace(/:\d+$/, '').toLowerCase();
+  return host === 'localhost' || host === '[::1]' || (net.isIPv4(host) && host.startsWith('127.'));
+}
+
+// Throws if others could read the token on the network.
+function refusePlainToken() {
+  const { QVT_CLIENT_TLS: tls = '', QVT_CLIENT_TLS_CA: authority, QVT_TOKEN_FILE: tokenFile } = process.env;
+  const isAllowed = /^(false|no|off|0)$/i.test(tls);
+  const exposed = endpoints.find((endpoint) => !isLoopback(endpoint));
+  if (tokenFile && !authority && !isAllowed && exposed) {
+    throw new Error(`the token would go to ${exposed} without TLS: ` +
+      'set QVT_CLIENT_TLS_CA, or allow plain text with QVT_CLIENT_TLS=false');
   }
-  const metadata = new grpc.Metadata();
-  metadata.set('authorization', `Bearer ${fs.readFileSync(tokenFile, 'utf8').trim()}`);
-  const token = grpc.credentials.createFromMetadataGenerator((_, done) => done(null, metadata));
-  return grpc.credentials.combineChannelCredentials(tls, token);
 }
 
 // The reason of docs/reference/errors.md; empty if the error has none.
@@ -106,8 +128,11 @@ function reason(error) {
 // Connects anew even to a single endpoint, because it may stand for several trackers.
 function turn() {
   tracker?.close();
-  // Without this option, a new client may take over the old connection.
-  tracker = new VersionTracker(endpoints[0], credentials(), { 'grpc.use_local_subchannel_pool': 1 });
+  metadata = readToken();
+  tracker = new VersionTracker(endpoints[0], credentials(), {
+    'grpc.use_local_subchannel_pool': 1, // otherwise a new client may take over the old connection
+    'grpc.enable_http_proxy': 0, // otherwise the calls would go to the web proxy of http_proxy
+  });
   endpoints.push(endpoints.shift());
 }
 
@@ -116,7 +141,7 @@ async function call(method, request) {
   const deadline = performance.now() + PATIENCE_MS;
   for (;;) {
     try {
-      return await promisify(tracker[method]).call(tracker, request, { deadline: Date.now() + ATTEMPT_MS });
+      return await promisify(tracker[method]).call(tracker, request, metadata, { deadline: Date.now() + ATTEMPT_MS });
     } catch (error) {
       if (!UNANSWERED.includes(error.code) || performance.now() > deadline) {
         throw error;
@@ -176,7 +201,7 @@ async function renew() {
 
 // Follows who serves the type; what has been applied is acknowledged.
 function watch(position) {
-  const stream = tracker.Watch({ deadline: Date.now() + WATCH_MS });
+  const stream = tracker.Watch(metadata, { deadline: Date.now() + WATCH_MS });
   stream.on('data', (told) => {
     if (told.progress?.age) {
       stream.cancel(); // the heartbeats turn to another tracker, and the next watch follows
@@ -224,6 +249,7 @@ async function main() {
     stop.signal.addEventListener('abort', () => setTimeout(() => process.removeAllListeners(signal), 1000));
   }
 
+  refusePlainToken();
   turn();
   await register();
   // Find each type that you call once at the start, so that no release stops its version.

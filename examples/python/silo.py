@@ -12,9 +12,11 @@ the repository, beside a running qvtd:
     PYTHONPATH=stubs /usr/bin/python3 examples/python/silo.py localhost:7070 orders-1 11111
 
 QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
+Without TLS, the token goes only to this machine, unless QVT_CLIENT_TLS is false.
 QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit.
 """
 
+import ipaddress
 import itertools
 import os
 import queue
@@ -43,15 +45,39 @@ MUST_BE_EMPTY = range(upgrade_pb2.DRAIN_PHASE_UNREACHABLE, upgrade_pb2.DRAIN_PHA
 
 
 def connect(endpoint):
-    authority, token_file = os.environ.get("QVT_CLIENT_TLS_CA"), os.environ.get("QVT_TOKEN_FILE")
-    options = [("grpc.use_local_subchannel_pool", 1)]  # otherwise a new channel may take over the old connection
-    if not authority:
-        return grpc.insecure_channel(endpoint, options)
-    credentials = grpc.ssl_channel_credentials(Path(authority).read_bytes())
-    if token_file:
-        token = grpc.access_token_call_credentials(Path(token_file).read_text().strip())
-        credentials = grpc.composite_channel_credentials(credentials, token)
-    return grpc.secure_channel(endpoint, credentials, options)
+    options = [
+        ("grpc.use_local_subchannel_pool", 1),  # otherwise a new channel may take over the old connection
+        ("grpc.enable_http_proxy", 0),  # otherwise the calls would go to the web proxy of http_proxy
+    ]
+    if authority := os.environ.get("QVT_CLIENT_TLS_CA"):
+        return grpc.secure_channel(endpoint, grpc.ssl_channel_credentials(Path(authority).read_bytes()), options)
+    return grpc.insecure_channel(endpoint, options)
+
+
+def read_token() -> list[tuple[str, str]]:
+    """Returns the metadata of each call."""
+    if token_file := os.environ.get("QVT_TOKEN_FILE"):
+        return [("authorization", f"Bearer {Path(token_file).read_text().strip()}")]
+    return []
+
+
+def is_loopback(endpoint: str) -> bool:
+    host = endpoint.removeprefix("dns:///").rpartition(":")[0].strip("[]")
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"
+
+
+def refuse_plain_token(endpoints: str) -> None:
+    """Ends the process if others could read its token on the network."""
+    is_allowed = os.environ.get("QVT_CLIENT_TLS", "").lower() in ("false", "no", "off", "0")
+    if is_allowed or os.environ.get("QVT_CLIENT_TLS_CA") or not os.environ.get("QVT_TOKEN_FILE"):
+        return
+    for endpoint in endpoints.split(","):
+        if not is_loopback(endpoint):
+            sys.exit(f"the token would go to {endpoint} without TLS: "
+                     "set QVT_CLIENT_TLS_CA, or allow plain text with QVT_CLIENT_TLS=false")
 
 
 def reason(error):
@@ -74,13 +100,14 @@ class Trackers:
 
     def turn(self) -> None:
         """Connects anew even to a single endpoint, because it may stand for several trackers."""
+        self.metadata = read_token()
         self.stub = rpc.VersionTrackerStub(connect(next(self.endpoints)))
 
     def call(self, method: str, request: Message) -> Message:
         deadline = time.monotonic() + PATIENCE_S
         while True:
             try:
-                return getattr(self.stub, method)(request, timeout=ATTEMPT_S)
+                return getattr(self.stub, method)(request, timeout=ATTEMPT_S, metadata=self.metadata)
             except grpc.RpcError as error:
                 if error.code() not in UNANSWERED or time.monotonic() > deadline:
                     raise
@@ -211,7 +238,8 @@ class Silo:
             acknowledged = queue.SimpleQueue()
             acknowledged.put(tracker.WatchRequest(actor_types=[TYPE], resume_after=position))
             try:
-                for told in self.trackers.stub.Watch(iter(acknowledged.get, None), timeout=WATCH_S):
+                requests = iter(acknowledged.get, None)
+                for told in self.trackers.stub.Watch(requests, timeout=WATCH_S, metadata=self.trackers.metadata):
                     # After an age, the heartbeats turn to another tracker, and the next watch follows them.
                     if self.stopping.is_set() or told.progress.HasField("age"):
                         break
@@ -253,6 +281,7 @@ class Silo:
 def main():
     if len(sys.argv) != 4:
         sys.exit(__doc__.splitlines()[2])
+    refuse_plain_token(sys.argv[1])
     silo = Silo(sys.argv[1], sys.argv[2], int(sys.argv[3]))
 
     signalled_at = []

@@ -10,6 +10,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 
 import example_calls  # noqa: E402
+import example_tokens  # noqa: E402
 import harness  # noqa: E402
 import stop_signals  # noqa: E402
 
@@ -128,6 +129,11 @@ class Silos(harness.TestCase):
         silo = self.start_python(server)
         example_calls.expect_one_call(server)
         self.leave(server, silo, "py-1")
+
+    def test_python_silo_keeps_its_token_from_the_network_and_ignores_web_proxies(self):
+        program = harness.ROOT / "examples/python/silo.py"
+        example_tokens.expect_careful_silo(self, lambda *words: [sys.executable, "-B", program, *words], watches=True,
+                                           PYTHONPATH=str(harness.messages().folder))
 
     def test_silos_take_their_service_and_build_from_the_environment(self):
         server = self.serve(long_leases=False)

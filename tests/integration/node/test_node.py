@@ -14,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
+import example_tokens  # noqa: E402
 import harness  # noqa: E402
 import stop_signals  # noqa: E402
 from stock_clients import install_node_modules  # noqa: E402
@@ -60,6 +61,11 @@ class NodeClient(harness.TestCase):
             while (line := lines.read_line(PATIENCE_S)) != "left":
                 self.assertEqual("changed node-1", line)  # its watch shows its own drain
             self.assertEqual(0, process.wait(PATIENCE_S))
+
+    def test_example_keeps_its_token_from_the_network_and_ignores_web_proxies(self):
+        program = harness.ROOT / "examples/node/silo.js"
+        example_tokens.expect_careful_silo(self, lambda *words: ["node", program, *words, harness.ROOT / "proto"],
+                                           watches=True, NODE_PATH=str(HERE / "node_modules"))
 
     def test_example_routes(self):
         environment = {**os.environ, "NODE_PATH": str(HERE / "node_modules")}

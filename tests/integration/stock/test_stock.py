@@ -20,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
+import example_tokens  # noqa: E402
 import harness  # noqa: E402
 import stop_signals  # noqa: E402
 from stock_clients import OURS, build_go, is_fresh, protoc, run  # noqa: E402
@@ -103,6 +104,10 @@ class Stock(harness.TestCase):
 
     def test_go_example_routes(self):
         example_routes.expect_routing(self, make_go(harness.ROOT / "examples/go/route/route.go", "route")[0])
+
+    def test_go_silo_keeps_its_token_from_the_network_and_ignores_web_proxies(self):
+        command, _ = make_go(harness.ROOT / "examples/go/silo.go", "silo")
+        example_tokens.expect_careful_silo(self, lambda *words: [*command, *words], watches=False)
 
     def test_go_silo_of_the_examples(self):
         command, _ = make_go(harness.ROOT / "examples/go/silo.go", "silo")
