@@ -111,6 +111,15 @@ class Files(unittest.TestCase):
             self.assertEqual([word for word in args if "-listen=" in word],
                              ["--grpc-listen=[::]:7070", f"--http-listen={http}:7080"])
 
+    def test_the_notes_name_the_variable_for_tokens_without_tls(self):
+        notes = helm("install", "notes", CHART, "--dry-run=client", values={"insecure": True, "tls": {"secret": ""}})
+        self.assertIn("QVT_CLIENT_TLS=false", notes.partition("NOTES:")[2])
+
+    def test_the_certificates_of_the_script_pass_a_strict_check(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        shell(f"kubernetes/secrets.sh {folder} >/dev/null")
+        run("openssl", "verify", "-x509_strict", "-CAfile", f"{folder}/ca.crt", f"{folder}/tls.crt")
+
     def test_bad_values_are_refused(self):
         def redis(**values):
             return {"store": "redis", "redis": values}
@@ -344,12 +353,6 @@ class Releases(harness.TestCase):
                           container["volumeMounts"][-1]["mountPath"]), ("Always", [variable], "more", "/scratch"))
         self.assertEqual(container["securityContext"],
                          {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": False, "capabilities": {"drop": ["ALL"]}})
-
-    def test_the_certificates_pass_a_strict_check(self):
-        run("openssl", "verify", "-x509_strict", "-CAfile", self.secrets / "ca.crt", self.secrets / "tls.crt")
-
-    def test_the_notes_name_the_variable_for_tokens_without_tls(self):
-        self.assertIn("QVT_CLIENT_TLS=false", helm("install", "qvtd", CHART, values={"insecure": True, "tls": {"secret": ""}}))
 
     def test_without_secrets_everybody_gets_in(self):
         plane.ask("POST", f"{CORE}/persistentvolumeclaims", {
