@@ -31,6 +31,7 @@ class DemoCluster:
     def __init__(self, programs: Path) -> None:
         self.programs = programs
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("QVT_")}
+        self.environment.pop("CI", None)  # the demos play an operator, and not a job
         self.processes: dict[str, subprocess.Popen[str]] = {}
         self.port_holders: list[socket.socket] = []
 

@@ -41,6 +41,9 @@ STOP_TIMEOUT_S = 60
 PATIENCE_S = 60
 ROUND_MAX_S = 10
 
+# Tests play an operator, also in CI. A test that plays a job sets this variable itself.
+os.environ.pop("CI", None)
+
 
 @functools.lru_cache(maxsize=None)
 def is_sanitized():

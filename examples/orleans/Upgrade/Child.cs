@@ -24,6 +24,9 @@ public sealed class Child : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+
+        // qvtctl must act as it does for an operator, also in a CI job.
+        start.Environment.Remove("CI");
         process = Process.Start(start)!;
         reading = Task.WhenAll(ReadAsync(process.StandardOutput), ReadAsync(process.StandardError));
     }

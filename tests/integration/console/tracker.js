@@ -11,7 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export const ROOT = join(import.meta.dirname, '../../..');
 export const PATIENCE_MS = 60000;
 const BIN = process.env.QVT_BIN_DIR ?? join(ROOT, 'build/release/bin');
-const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QVT_')));
+// Tests play an operator, also in CI.
+const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QVT_') && name !== 'CI'));
 export const environment = { ...clean, PATH: `${BIN}:${process.env.PATH}` };
 
 export const shell = (command, more = {}) => execFileSync('bash', ['-c', command], { env: { ...environment, ...more }, encoding: 'utf8', stdio: 'pipe' });

@@ -22,7 +22,6 @@ class Mistakes:
         self.story = story
         tracker = story.operators_tracker
         environment = tracker.environment | story.tokens.variables("admin") | {"QVT_ENDPOINTS": tracker.grpc}
-        environment.pop("CI", None)
         self.terminal = terminal.Terminal(story, story.folder, environment)
 
         self.first_policies = self.save_policies("first")
