@@ -23,6 +23,9 @@ struct harms {
 /* Adds the harms of the batch's changes. The batch and the needs have the same mirror. NO_MEMORY, DATA_LOSS. */
 QVT_MUST_CHECK qvt_status harms_of_changes(struct harms *harms, struct needs *needs, const struct batch *batch);
 
+/* The same for a batch that rolls back, or rejects a build. That may be an emergency, so only a stranded build is a harm. */
+void harms_of_rejections(struct harms *harms, const struct needs *needs, const struct batch *batch);
+
 /* Adds the harm of a release of the service with this name. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status harms_of_release(struct harms *harms, const struct mirror *mirror, qvt_slice name);
 

@@ -84,6 +84,11 @@ static qvt_status propose_change(const struct trial *trial, const check_change_r
                        (struct command){.kind = COMMAND_SET_STATE_FLOOR, .set_state_floor = request->set_state_floor});
     case CHANGE(UPDATE_SILO):
         return propose(trial, (struct command){.kind = COMMAND_UPDATE_SILO, .update_silo = request->update_silo});
+    case CHANGE(CONTROL_ROLLOUT):
+        return propose(trial,
+                       (struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request->control_rollout});
+    case CHANGE(CONTROL_BUILD):
+        return propose(trial, (struct command){.kind = COMMAND_CONTROL_BUILD, .control_build = request->control_build});
     case CHANGE(APPLY_POLICIES): return propose_apply(trial, *request->apply_policies);
     case CHANGE(RESTORE_SNAPSHOT): return propose_restore(trial, *request->restore_snapshot);
     case CHANGE(SET_SCHEDULING): return propose_scheduling(trial, request->set_scheduling);
@@ -99,6 +104,16 @@ static qvt_status explain_failure(qvt_status status, qvt_error *error)
         return QVT_OK;
     }
     return qvt_error_set(error, status, NULL, "the change cannot be checked: %s", qvt_status_text(status));
+}
+
+static qvt_status compare_batch(struct harms *harms, const struct cluster *cluster, const struct batch *batch,
+                                const check_change_request *request)
+{
+    if (request->change_case == CHANGE(CONTROL_ROLLOUT) || request->change_case == CHANGE(CONTROL_BUILD)) {
+        harms_of_rejections(harms, finds_needs(cluster), batch);
+        return QVT_OK;
+    }
+    return harms_of_changes(harms, finds_needs(cluster), batch);
 }
 
 /* A cluster that nobody has created has no callers. */
@@ -120,7 +135,7 @@ static qvt_status find_harms(struct harms *harms, const struct read *read, const
 
     qvt_status status = propose_change(&trial, request);
     if (status == QVT_OK && read->cluster != NULL) {
-        status = explain_failure(harms_of_changes(harms, finds_needs(read->cluster), trial.batch), error);
+        status = explain_failure(compare_batch(harms, read->cluster, trial.batch, request), error);
     }
     batch_free(trial.batch);
     return status;

@@ -1117,6 +1117,8 @@ static const struct json_field quark_version_v1_check_change_request_fields[] = 
     {"setScheduling", ",\"setScheduling\":", &quark_version_v1_assumed_scheduling_json_type, "change"},
     {"releaseService", ",\"releaseService\":", NULL, "change"},
     {"updateSilo", ",\"updateSilo\":", &quark_version_v1_update_silo_request_json_type, "change"},
+    {"controlRollout", ",\"controlRollout\":", &quark_version_v1_control_rollout_request_json_type, "change"},
+    {"controlBuild", ",\"controlBuild\":", &quark_version_v1_control_build_request_json_type, "change"},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
     {"linearizable", ",\"linearizable\":", NULL, NULL},
 };
