@@ -69,9 +69,9 @@ export async function list(path, field, query = {}) {
 }
 
 /** @param {string} method @param {string} path @param {object} body */
-export async function send(method, path, body, timeoutMs = TIMEOUT_MS) {
+export async function send(method, path, body) {
   const headers = { 'Content-Type': 'application/json' };
-  return (await request(path, { method, body: JSON.stringify(body), headers, signal: AbortSignal.timeout(timeoutMs) })).json();
+  return (await request(path, { method, body: JSON.stringify(body), headers })).json();
 }
 
 /**

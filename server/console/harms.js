@@ -1,14 +1,16 @@
 // Asks the tracker what harm a change would do, and shows its answer.
-import { inCluster, send } from './api.js';
+import { inCluster, Refusal, send } from './api.js';
 import { h } from './dom.js';
 import { advice } from './reach.js';
 
-const TIMEOUT_MS = 2000;
-
 /** @typedef {Message<'Harm'>} Harm */
 
-/** @param {Sent<'CheckChangeRequest'>} change @returns {Promise<Harm[] | undefined>} undefined: the check has failed, or took too long */
-export const askHarms = change => send('POST', inCluster('change-check'), change, TIMEOUT_MS).then(answer => answer.harms, () => undefined);
+/** A check without an answer counts as a harm, so the operator must see it before the change. @type {Harm} */
+const UNCHECKED = { kind: 'HARM_KIND_UNSPECIFIED', subject: '', text: 'callers may lose their last silo, but the tracker has not answered the check for that' };
+
+/** @param {Sent<'CheckChangeRequest'>} change @returns {Promise<Harm[] | undefined>} undefined: the tracker has refused the check */
+export const askHarms = change => send('POST', inCluster('change-check'), change)
+  .then(answer => answer.harms, error => (error instanceof Refusal && error.status < 500 ? undefined : [UNCHECKED]));
 
 /** @param {Harm[]} harms @param {Harm[]} seen */
 export const hasNewHarm = (harms, seen) => harms.some(harm => !seen.some(one => one.kind === harm.kind && one.subject === harm.subject));

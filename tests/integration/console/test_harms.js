@@ -51,14 +51,28 @@ scenes({
     await see(dialog, 'This cancels the drain');
   },
 
-  async 'a check that is refused or hangs stops no change'(stage) {
+  async 'a check that is refused stops no change'(stage) {
     const { page } = await openSilo(stage);
     stage.allow(/status of 403/);
-    for (const answer of [route => route.fulfill({ status: 403 }), () => {}]) {
-      await page.route(CHECK, answer);
-      await act(page, 'Cordon a');
-      await act(page, 'Uncordon a');
-    }
+    await page.route(CHECK, route => route.fulfill({ status: 403 }));
+    await act(page, 'Cordon a');
+  },
+
+  async 'the operator must see that a check has got no answer'(stage) {
+    const { tracker, page, dialog } = await openSilo(stage);
+    stage.allow(/status of 503/);
+    await page.route(CHECK, route => route.fulfill({ status: 503 }));
+    await page.route(CHECK, async route => {
+      await dialog.locator('.primary').dispatchEvent('click');
+      await route.fallback();
+    }, { times: 1 });
+
+    await press(page, 'Cordon a');
+    await see(dialog.getByRole('alert'), 'has not answered the check');
+    assert.equal(await schedulingOf(tracker, 'a'), 'SCHEDULING_SCHEDULABLE');
+
+    await press(dialog, 'Cordon');
+    await see(page, 'Done: Cordon a');
   },
 
   async 'the labels that callers ask for are shown as text'({ start, open }) {
