@@ -27,19 +27,27 @@ struct harm_check {
 
     harm_message **harms; /* the harms are in the session's memory */
     size_t count;
-    int64_t spent_ms;
+    bool lacks_answer; /* a call has got no answer, so the harms may be incomplete */
+    qvt_error error;   /* with lacks_answer: why */
 };
 
-/* Adds the harms of a change, which is one of the messages that CheckChangeRequest takes. All calls for one check take
- * at most 2 s together. If the tracker fails or refuses, this adds and prints nothing. */
+/* Adds the harms of a change, which is one of the messages that CheckChangeRequest takes. It prints nothing. If the
+ * tracker refuses the call, this adds nothing. After a call without an answer, the check makes no further calls. */
 void harm_find(struct harm_check *check, const ProtobufCMessage *change);
 
 /* The same for a release of this service. */
 void harm_find_of_release(struct harm_check *check, char *service);
 
+/* Whether the command may not go on, because the check has got no answer, and the user has not given --yes. */
+bool harm_needs_answer(const struct harm_check *check);
+
 /* Returns EXIT_DONE if the command may go on. A harmful change needs --yes, or a yes from the person who has typed the
- * command. A refusal is reported. */
+ * command. A check without an answer needs --yes, and otherwise fails as a write would. A refusal is reported. */
 enum exit_code harm_confirm(const struct harm_check *check);
+
+/* Finds, confirms and warns in one call, for a rollback or a rejection. That may be an emergency, so the command goes on
+ * if the check gets no answer. */
+enum exit_code harm_confirm_rollback(struct harm_check *check, const ProtobufCMessage *change);
 
 /* For a dry run: reports the refusal that harm_confirm would give a script. It asks nobody. */
 enum exit_code harm_predict(const struct harm_check *check);

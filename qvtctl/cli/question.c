@@ -48,11 +48,16 @@ static bool prints_for_people(const struct settings *settings)
     return !settings->json && !table_has_names_only() && isatty(STDOUT_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
 }
 
+bool question_is_in_job(void)
+{
+    return getenv("CI") != NULL;
+}
+
 int question_open_terminal(const struct settings *settings)
 {
     /* If stdin is at its end, the command has read its file from there, as in `apply -f - <FILE`. */
     const bool has_other_input = isatty(STDIN_FILENO) != 1 && feof(stdin) == 0;
-    if (getenv("CI") != NULL || !prints_for_people(settings) || has_other_input) {
+    if (question_is_in_job() || !prints_for_people(settings) || has_other_input) {
         return -1;
     }
 

@@ -8,6 +8,9 @@ enum answer { ANSWER_YES, ANSWER_NO, ANSWER_NONE };
 
 enum { QUESTION_NO_LIMIT = -1 };
 
+/* Whether a job of a CI system has started the running command. Such systems set the variable CI. */
+bool question_is_in_job(void);
+
 /* Opens the terminal if a person has typed the running command there. The caller closes it. -1: a script may have
  * started the command, so a question would hold the script up or consume its input. */
 int question_open_terminal(const struct settings *settings);

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "qvtctl/cli/shell_line.h"
-
 static const struct flag_parse *typed;
 
 void typed_command_begin(const struct flag_parse *parse)
@@ -44,19 +42,22 @@ static bool is_flag_called(const struct typed_part *part, const char *name)
     return part->flag != NULL && name != NULL && strcmp(part->flag->name, name) == 0;
 }
 
-const char *typed_command_with(const char *added_switch)
+const char *typed_command_with_value(const char *flag, const char *value)
 {
     struct shell_line line = {.memory = typed->memory};
     shell_line_add_text(&line, "`qvtctl");
 
     size_t i = 0;
     for (; i < typed->typed_count && !ends_flags(&typed->typed[i]); i++) {
-        if (!is_flag_called(&typed->typed[i], added_switch)) {
+        if (!is_flag_called(&typed->typed[i], flag)) {
             add_part(&line, &typed->typed[i]);
         }
     }
-    if (added_switch != NULL) {
-        shell_line_add_word(&line, added_switch);
+    if (flag != NULL) {
+        shell_line_add_word(&line, flag);
+    }
+    if (value != NULL) {
+        shell_line_add_word(&line, value);
     }
     for (; i < typed->typed_count; i++) {
         add_part(&line, &typed->typed[i]);
@@ -64,4 +65,18 @@ const char *typed_command_with(const char *added_switch)
 
     shell_line_add_text(&line, typed->program != NULL ? " -- PROGRAM`" : "`");
     return line.text;
+}
+
+const char *typed_command_with(const char *added_switch)
+{
+    return typed_command_with_value(added_switch, NULL);
+}
+
+void typed_command_copy_flag(struct shell_line *line, const char *flag)
+{
+    for (size_t i = 0; i < typed->typed_count; i++) {
+        if (is_flag_called(&typed->typed[i], flag)) {
+            add_part(line, &typed->typed[i]);
+        }
+    }
 }

@@ -1,10 +1,12 @@
 /* A key does not act if it is in the wrong policy: finds read the policy of their actor type, and the rollout of a
  * service reads that of the service. A key may also come too late, because a rollout keeps most keys from its start.
  *
- * A mode for a service is refused, because its user would rely on it. The other keys get a warning.
+ * A key in the wrong policy is refused, because its user would rely on it. It only gets a warning if the name merely
+ * resembles that of a service, or if a file repeats what is stored or was exported. A key that comes too late gets a
+ * warning too.
  *
- * The tracker's lists tell what a name stands for. An unknown name passes, because policies may come before silos. If a
- * list fails, the keys pass too. */
+ * The tracker's lists tell what a name stands for. An unknown name passes, because policies may come before silos. If the
+ * tracker refuses a list, the keys pass too. */
 #include "qvtctl/commands/policy_effect.h"
 
 #include <string.h>
@@ -13,6 +15,7 @@
 #include "base/utf8.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/own_advice.h"
+#include "qvtctl/cli/typed_command.h"
 #include "qvtctl/commands/all.h"
 #include "qvtctl/rollout/messages.h"
 #include "quark/version/v1/policy.fields.h"
@@ -115,16 +118,23 @@ static bool offers_type(const silo_info_message *silo, const char *name)
     return false;
 }
 
-/* If a setting for finds has no effect under this name, returns the actor types that the user probably meant. */
-static struct names find_meant_types(struct service_lookup *lookup, const char *name)
+/* The policies that the user probably meant, if some keys have no effect under a name. */
+struct meant {
+    struct names names; /* empty: the keys may act */
+    /* False: the name only resembles that of a service, so it may be that of a type or a service whose silos come later. */
+    bool is_certain;
+};
+
+/* For the keys of finds. */
+static struct meant find_meant_types(struct service_lookup *lookup, const char *name)
 {
-    const struct names none = {.count = 0};
+    const struct meant none = {.is_certain = false};
     const char *service = find_service(lookup, name);
     if (service == NULL) {
         return none;
     }
 
-    struct names types = none;
+    struct names types = {.count = 0};
     for (size_t i = 0, count = list_silos(lookup); i < count; i++) {
         const silo_info_message *silo = lookup->silos->silos[i];
         if (offers_type(silo, name)) {
@@ -134,46 +144,46 @@ static struct names find_meant_types(struct service_lookup *lookup, const char *
             add_name(&types, silo->actor_type_versions[j]->key);
         }
     }
-    return types;
+    return (struct meant){types, .is_certain = types.count > 0 && strcmp(service, name) == 0};
 }
 
-/* If a setting for rollouts has no effect under this name, returns the services that the user probably meant. */
-static struct names find_meant_services(struct service_lookup *lookup, const char *name)
+/* For the keys of rollouts. */
+static struct meant find_meant_services(struct service_lookup *lookup, const char *name)
 {
-    const struct names none = {.count = 0};
+    const struct meant none = {.is_certain = false};
     const char *similar = find_service(lookup, name);
     if (similar != NULL && strcmp(similar, name) == 0) {
         return none;
     }
 
-    struct names services = none;
+    struct meant services = none;
     for (size_t i = 0, count = list_silos(lookup); i < count; i++) {
         const silo_info_message *silo = lookup->silos->silos[i];
         if ((int)silo->status == SILO_STATUS_DEAD || !offers_type(silo, name)) {
             continue;
         }
-        if (silo->service[0] == '\0') {
+        if (silo->service[0] == '\0' || strcmp(silo->service, name) == 0) {
             return none;
         }
-        add_name(&services, silo->service);
+        add_name(&services.names, silo->service);
+        services.is_certain = true;
     }
 
-    if (services.count == 0 && similar != NULL) {
-        add_name(&services, similar);
+    if (services.names.count == 0 && similar != NULL) {
+        add_name(&services.names, similar);
     }
     return services;
 }
 
-static bool ignores_mode(struct service_lookup *lookup, const char *name, const policy_message *policy)
-{
-    /* A range also sets the mode. */
-    const bool sets_mode = (int)policy->mode != COMPATIBILITY_MODE_UNSPECIFIED || policy->range[0] != '\0';
-    return name[0] != '\0' && sets_mode && find_meant_types(lookup, name).count > 0;
-}
-
 bool policy_effect_ignores_mode(struct service_lookup *lookup, const policy_message *policy)
 {
-    return policy != NULL && ignores_mode(lookup, policy->actor_type, policy);
+    if (policy == NULL || policy->actor_type[0] == '\0') {
+        return false;
+    }
+
+    /* A range also sets the mode. */
+    const bool sets_mode = (int)policy->mode != COMPATIBILITY_MODE_UNSPECIFIED || policy->range[0] != '\0';
+    return sets_mode && find_meant_types(lookup, policy->actor_type).names.count > 0;
 }
 
 /* ---- keys in the wrong policy ---- */
@@ -189,92 +199,157 @@ static bool is_key_of_rollouts(const char *path)
     return strstr(path, "rollout.") == path;
 }
 
-enum { KEYS_OF_FINDS, KEYS_OF_ROLLOUTS };
+enum { KEY_GROUP_COUNT = 2 };
 
 /* Keys that act only in the policy of an actor type, or only in that of a service. */
 static const struct key_group {
     bool (*has_key)(const char *path);
-    struct names (*find_meant_names)(struct service_lookup *lookup, const char *name);
+    struct meant (*find_meant)(struct service_lookup *lookup, const char *name);
     const char *reason;
-} KEY_GROUPS[] = {
-    [KEYS_OF_FINDS] = {is_key_of_finds, find_meant_types, "a find reads the policy of its actor type"},
-    [KEYS_OF_ROLLOUTS] = {is_key_of_rollouts, find_meant_services, "a rollout reads the policy of its service"},
+} KEY_GROUPS[KEY_GROUP_COUNT] = {
+    {is_key_of_finds, find_meant_types, "a find reads the policy of its actor type"},
+    {is_key_of_rollouts, find_meant_services, "a rollout reads the policy of its service"},
 };
 
-/* Says why the group's keys have no effect in this write, and which command would act. NULL: they have an effect, or
- * the write sets none of them. */
-static const char *describe_wrong_policy(struct service_lookup *lookup, const struct policy_change *change,
-                                         const struct policy_write *write, const struct key_group *group)
+/* The keys that the user has named in one write, divided into those of a group and the others. */
+struct sorted_keys {
+    const struct policy_change *change;
+    const struct policy_write *write;
+    const struct key_group *group;
+
+    struct names names;            /* the keys of the group that get a value */
+    struct shell_line flags;       /* the flags that set them */
+    struct shell_line other_flags; /* the flags for the rest of the write */
+    bool asks_for_them;            /* false: a file only repeats their stored values, or is an export */
+    struct meant meant;            /* empty if the write has no such key */
+};
+
+static struct sorted_keys sort_keys(struct service_lookup *lookup, const struct policy_change *change,
+                                    const struct policy_write *write, const struct key_group *group)
 {
-    struct shell_line flags = shell_line_new(lookup->session);
-    struct names named = {.count = 0};
-    struct policy_difference *keys;
-    const size_t count = policy_diff(flags.memory, NULL, write->policy, &keys);
-    for (const struct policy_difference *key = keys; key < keys + count; key++) {
-        if (group->has_key(key->path) && (change->edit == NULL || policy_edit_names(change->edit, key->path))) {
-            add_name(&named, key->field);
-            policy_flags_write(&flags, key, write->policy);
-        }
+    const struct shell_line empty = shell_line_new(lookup->session);
+    struct sorted_keys sorted = {change, write, group, .flags = empty, .other_flags = empty};
+    if (write->name[0] == '\0' || write->policy == NULL) {
+        return sorted;
     }
-    if (named.count == 0) {
-        return NULL;
+
+    const policy_message *policy = write->policy, *stored = policy_find(change->before, write->name);
+    struct policy_difference *keys;
+    const size_t count = policy_keys(empty.memory, stored, policy, &keys);
+    for (const struct policy_difference *key = keys; key < keys + count; key++) {
+        const bool is_named = change->edit != NULL ? policy_edit_names(change->edit, key->path) : key->after != NULL;
+        if (is_named && key->after != NULL && group->has_key(key->path)) {
+            const bool is_stored = key->before != NULL && strcmp(key->before, key->after) == 0;
+            sorted.asks_for_them |= !change->is_from_file || (!is_stored && policy->etag[0] == '\0');
+            add_name(&sorted.names, key->field);
+            policy_flags_write(&sorted.flags, key, policy);
+        } else if (is_named) {
+            policy_flags_write(&sorted.other_flags, key, policy);
+        }
     }
 
     /* A range sets the mode only in a policy that has none, and the meant policy may have one. */
-    if (has_name(&named, "range") && (int)write->policy->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
-        shell_line_add_text(&flags, " --mode range");
+    if (has_name(&sorted.names, "range") && (int)policy->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
+        shell_line_add_text(&sorted.flags, " --mode range");
+    }
+    if (sorted.names.count > 0) {
+        sorted.meant = group->find_meant(lookup, write->name);
+    }
+    return sorted;
+}
+
+/* Appends a command with the flags of the running one that fit any policy. */
+static void add_command(struct shell_line *advice, const char *words, const char *name, const char *own_flags)
+{
+    static const char *const repeated[] = {"--who", "--why", "--yes", "--timeout", "--output"};
+    struct shell_line flags = {.memory = advice->memory};
+    shell_line_add_text(&flags, own_flags);
+    for (size_t i = 0; i < sizeof repeated / sizeof repeated[0]; i++) {
+        typed_command_copy_flag(&flags, repeated[i]);
+    }
+    shell_line_add_command(advice, (struct advice){words, {qvt_slice_text(name)}, .more_flags = flags.text});
+}
+
+/* Appends the command for the keys that are in the right policy. An etag and a request id belong to that write. */
+static void add_rest_of_write(struct shell_line *advice, struct sorted_keys *sorted)
+{
+    if (sorted->other_flags.len == 0 || sorted->change->is_from_file) {
+        return;
     }
 
-    const struct names meant = group->find_meant_names(lookup, write->name);
-    if (meant.count == 0) {
-        return NULL;
-    }
+    typed_command_copy_flag(&sorted->other_flags, "--if-match");
+    typed_command_copy_flag(&sorted->other_flags, "--request-id");
+    add_command(advice, sorted->change->edit != NULL ? "policy update" : "policy set", sorted->write->name,
+                sorted->other_flags.text);
+}
 
-    struct shell_line advice = shell_line_new(lookup->session);
-    for (size_t i = 0; i < meant.count; i++) {
-        shell_line_add_command(
-            &advice, (struct advice){"policy update", {qvt_slice_text(meant.items[i])}, .more_flags = flags.text});
+/* Says why the keys have no effect, and how they would act. `advice` has the commands that must come first. */
+static const char *describe_wrong_policy(const struct sorted_keys *sorted, struct shell_line *advice)
+{
+    const struct names *meant = &sorted->meant.names;
+    for (size_t i = 0; i < meant->count; i++) {
+        add_command(advice, "policy update", meant->items[i], sorted->flags.text);
     }
 
     char key_names[NAMES_TEXT_MAX], meant_names[NAMES_TEXT_MAX];
-    const size_t size = advice.len + 4 * NAMES_TEXT_MAX;
-    char *text = command_alloc(flags.memory, size);
-    (void)utf8_format(text, size, "setting %s for '%s' has no effect, because %s (%s); run `%s`%s",
-                      show_names(&named, key_names), UTF8_SHORT_TEXT(write->name), group->reason,
-                      show_names(&meant, meant_names), advice.text,
-                      meant.has_more ? ", and the same for the others" : "");
+    const size_t size = advice->len + 4 * NAMES_TEXT_MAX;
+    char *text = command_alloc(advice->memory, size);
+    (void)utf8_format(text, size, "setting %s for '%s' has no effect, because %s (%s); run `%s`%s%s",
+                      show_names(&sorted->names, key_names), UTF8_SHORT_TEXT(sorted->write->name),
+                      sorted->group->reason, show_names(meant, meant_names), advice->text,
+                      meant->has_more ? ", and the same for the others" : "",
+                      sorted->change->is_from_file ? ", and correct the file" : "");
     return text;
 }
 
-/* Whether the user asks for the policy's mode now. An update may only keep an earlier one. A file may repeat the stored
- * mode, or be an export, which has etags. */
-static bool asks_for_mode(const struct policy_change *change, const struct policy_write *write)
+static enum exit_code check_write(struct service_lookup *lookup, const struct policy_change *change,
+                                  const struct policy_write *write)
 {
-    const policy_message *policy = write->policy, *stored = policy_find(change->before, write->name);
-    if (change->edit != NULL) {
-        return (policy_edit_names(change->edit, "mode") && (int)policy->mode != COMPATIBILITY_MODE_UNSPECIFIED) ||
-               (policy_edit_names(change->edit, "range") && policy->range[0] != '\0');
-    }
+    for (const struct key_group *group = KEY_GROUPS; group < KEY_GROUPS + KEY_GROUP_COUNT; group++) {
+        struct sorted_keys sorted = sort_keys(lookup, change, write, group);
+        if (lookup->has_failed && session_is_unreachable(lookup->session->error.status)) {
+            return ask_report(lookup->session);
+        }
 
-    const bool is_stored = stored != NULL && stored->mode == policy->mode && strcmp(stored->range, policy->range) == 0;
-    return !change->is_from_file || (!is_stored && policy->etag[0] == '\0');
+        if (sorted.asks_for_them && sorted.meant.is_certain) {
+            struct shell_line advice = shell_line_new(lookup->session);
+            add_rest_of_write(&advice, &sorted);
+            return report(EXIT_USAGE, "nothing was changed: %s", describe_wrong_policy(&sorted, &advice));
+        }
+    }
+    return EXIT_DONE;
 }
 
 enum exit_code policy_effect_check(struct service_lookup *lookup, const struct policy_change *change)
 {
-    for (const struct policy_write *write = change->writes; write < change->writes + change->count; write++) {
-        if (write->policy == NULL || !asks_for_mode(change, write) ||
-            !ignores_mode(lookup, write->name, write->policy)) {
-            continue;
-        }
-
-        /* A name that only resembles a service may be that of an actor type whose silos come later. */
-        if (strcmp(find_service(lookup, write->name), write->name) == 0) {
-            return report(EXIT_USAGE, "nothing was changed: %s",
-                          describe_wrong_policy(lookup, change, write, &KEY_GROUPS[KEYS_OF_FINDS]));
-        }
+    for (size_t i = 0; i < change->count; i++) {
+        EXIT_TRY(check_write(lookup, change, &change->writes[i]));
     }
     return EXIT_DONE;
+}
+
+bool policy_effect_needs_export(struct service_lookup *lookup, const policy_message *policy)
+{
+    const struct policy_change change = {.before = NULL};
+    const struct policy_write write = {policy->actor_type, policy};
+    for (const struct key_group *group = KEY_GROUPS; group < KEY_GROUPS + KEY_GROUP_COUNT; group++) {
+        if (sort_keys(lookup, &change, &write, group).meant.is_certain) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void warn_of_wrong_policy(struct service_lookup *lookup, const struct policy_change *change,
+                                 const struct policy_write *write)
+{
+    for (const struct key_group *group = KEY_GROUPS; group < KEY_GROUPS + KEY_GROUP_COUNT; group++) {
+        const struct sorted_keys sorted = sort_keys(lookup, change, write, group);
+        if (sorted.meant.names.count > 0) {
+            struct shell_line advice = shell_line_new(lookup->session);
+            report_notice("warning: %s", describe_wrong_policy(&sorted, &advice));
+        }
+    }
 }
 
 /* ---- keys that come too late ---- */
@@ -404,12 +479,7 @@ void policy_effect_warn(struct service_lookup *lookup, const struct policy_chang
     bool touches_rollouts = false;
     for (size_t i = 0; i < change->count; i++) {
         const struct policy_write *write = &change->writes[i];
-        for (size_t j = 0; write->name[0] != '\0' && j < sizeof KEY_GROUPS / sizeof KEY_GROUPS[0]; j++) {
-            const char *text = describe_wrong_policy(lookup, change, write, &KEY_GROUPS[j]);
-            if (text != NULL) {
-                report_notice("warning: %s", text);
-            }
-        }
+        warn_of_wrong_policy(lookup, change, write);
         touches_rollouts = touches_rollouts || has_rollout_keys(write->policy) ||
                            has_rollout_keys(policy_find(change->before, write->name));
     }

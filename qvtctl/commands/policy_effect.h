@@ -19,8 +19,12 @@ struct service_lookup {
  * if the service has no silo with a type, or if the tracker does not tell. */
 bool policy_effect_ignores_mode(struct service_lookup *lookup, const policy_message *policy);
 
-/* Call it before the write. Reports EXIT_USAGE if the change gives a service a mode that it would ignore. */
+/* Call it before the write. Reports EXIT_USAGE if the user asks for a key that would have no effect in its policy. It
+ * also fails if no tracker answers. */
 enum exit_code policy_effect_check(struct service_lookup *lookup, const struct policy_change *change);
+
+/* Whether this stored policy has such a key, so that policy_effect_check lets only an export write it again. */
+bool policy_effect_needs_export(struct service_lookup *lookup, const policy_message *policy);
 
 /* Warns of the keys that are in the wrong policy, and of those that come too late for an open rollout. */
 void policy_effect_warn(struct service_lookup *lookup, const struct policy_change *change);

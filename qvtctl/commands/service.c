@@ -1,8 +1,10 @@
 /* qvtctl services, service delete, and the commands that act on a build: rollout reject and rollout skip.
  *
- * Each sends one request, and shows the answer or the error. On a terminal, the table of builds also asks for the
- * living silos, so that it hides no build that runs. If that call fails, the table shows all builds. */
+ * Each sends one request, and shows the answer or the error. A rejection first checks for harm. On a terminal, the
+ * table of builds also asks for the living silos, so that it hides no build that runs. If that call fails, the table
+ * shows all builds. */
 #include "qvtctl/cli/ask.h"
+#include "qvtctl/cli/harm.h"
 #include "qvtctl/cli/output/past_rows.h"
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/output/show.h"
@@ -194,6 +196,7 @@ const struct command command_service_delete = {
 
 struct control_options {
     protobuf_c_boolean withdraw;
+    protobuf_c_boolean yes;
 };
 
 static enum exit_code show_build_control(const void *message)
@@ -211,6 +214,18 @@ static enum exit_code show_build_control(const void *message)
 
     report_warnings(answer->warnings, answer->n_warnings);
     return show_services(&(list_services_response){.services = &service, .n_services = service != NULL});
+}
+
+static enum exit_code send_control(struct session *session, const struct invocation *invocation)
+{
+    const struct control_options *options = invocation->options;
+    if (invocation->command->preset == BUILD_ACTION_REJECT) {
+        struct harm_check check = {.session = session, .yes = options->yes};
+        EXIT_TRY(harm_confirm_rollback(&check, invocation->request));
+    }
+
+    list_settings = invocation->settings;
+    return ask_on(session, &invocation->command->rpc, invocation->request);
 }
 
 /* An empty BUILD is most likely a variable that is not set. The tracker would let any build skip. */
@@ -233,12 +248,13 @@ static enum exit_code control_build(const struct invocation *invocation)
     if (request->why[0] == '\0' && !options->withdraw) {
         return report(EXIT_USAGE, "%s needs --why: the audit log keeps it", command->words);
     }
-    return ask_and_show_builds(invocation);
+    return session_run(invocation, send_control);
 }
 
 static const struct flag reject_flags[] = {
     {"--gradually", NULL, "leave those actors on the build that the others cannot carry within maxLoad",
      .field = "gradually"},
+    HARM_YES_FLAG(struct control_options),
     AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -261,6 +277,7 @@ const struct command command_rollout_reject = {
     .summary = "Reject a build, also the current one",
     .details = "If it is current, the last proven build that can read the saved states takes its place.\n"
                "The open rollout of a later build pauses. --why is required.\n"
+               "If the build that gets the actors calls a version that no longer runs, the command needs your yes.\n"
                "example: qvtctl rollout reject orders 41d07e5 --why 'wrong prices'\n",
     CONTROLS(BUILD_ACTION_REJECT, reject_flags),
 };

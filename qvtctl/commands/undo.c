@@ -66,13 +66,13 @@ static void add_update(struct shell_line *line, const policy_message *old, const
         line, (struct advice){"policy update", {qvt_slice_text(old->actor_type)}, .more_flags = flags.text});
 }
 
-/* `apply` takes a mode that a service ignores only from an export, which it knows by the etag. */
+/* `apply` takes a key without effect only from an export, which it knows by the etag. */
 static void add_to_file(struct service_lookup *lookup, list_policies_response *file, const policy_message *old)
 {
     struct arena *memory = &lookup->session->memory;
     policy_message *copy = command_alloc(memory, sizeof *copy);
     *copy = *old;
-    copy->etag = policy_effect_ignores_mode(lookup, old) ? old->etag : command_or_empty(NULL);
+    copy->etag = policy_effect_needs_export(lookup, old) ? old->etag : command_or_empty(NULL);
     copy->mod_revision = 0;
 
     *(policy_message **)request_field(memory, &file->base, "policies").member = copy;

@@ -56,11 +56,40 @@ static enum outcome connect_to_tracker(struct release *release)
     return OUTCOME_OK;
 }
 
+static void begin_wait(struct release *release)
+{
+    struct session *session = release->session;
+    get_rollout_request *request = (void *)request_new_message(release->memory, rpc_get_rollout.request);
+    request->actor_type = release->service;
+    request->version = release->build;
+    rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
+    release->waiter.is_brief = !session->settings->json && table_columns() != TABLE_WIDE && !table_has_names_only();
+}
+
+/* Tries again for as long as the first poll would. */
+static enum outcome find_harms(struct release *release, struct harm_check *check)
+{
+    for (;;) {
+        *check = (struct harm_check){.session = release->session, .yes = release->yes};
+        harm_find_of_release(check, release->service);
+        if (!harm_needs_answer(check)) {
+            return OUTCOME_OK;
+        }
+
+        release->session->error = check->error;
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        rollout_waiter_sleep();
+    }
+}
+
 /* A mistyped name would make a second service, whose first build gets calls without a rollout. */
 static enum outcome confirm_service(struct release *release)
 {
-    struct harm_check check = {.session = release->session, .yes = release->yes};
-    harm_find_of_release(&check, release->service);
+    struct harm_check check;
+    begin_wait(release);
+    OUTCOME_TRY(find_harms(release, &check));
     if (harm_confirm(&check) != EXIT_DONE) {
         failure_advise(release->failure, "look up the name of the service with %s", OWN_ADVICE("services"));
         return failure_add(release->failure, OUTCOME_FAILED, "the release was not confirmed");
@@ -70,18 +99,11 @@ static enum outcome confirm_service(struct release *release)
     (void)utf8_format(remedy, sizeof remedy, "; to undo the release, drain and stop its silos, as %s then advises",
                       OWN_ADVICE("status"));
     harm_warn_with_remedy(&check, remedy);
-    return OUTCOME_OK;
-}
 
-/* The time of --for begins here, so it does not include the question. */
-static enum outcome prepare_polls(struct release *release)
-{
-    struct session *session = release->session;
-    get_rollout_request *request = (void *)request_new_message(release->memory, rpc_get_rollout.request);
-    request->actor_type = release->service;
-    request->version = release->build;
-    rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
-    release->waiter.is_brief = !session->settings->json && table_columns() != TABLE_WIDE && !table_has_names_only();
+    /* The time of --for does not include the question. */
+    if (check.count > 0) {
+        begin_wait(release);
+    }
     return OUTCOME_OK;
 }
 
@@ -250,7 +272,6 @@ static const struct phase {
     {OUTCOME_OK, prepare_release},
     {OUTCOME_OK, connect_to_tracker},
     {OUTCOME_OK, confirm_service},
-    {OUTCOME_OK, prepare_polls},
     {OUTCOME_OK, inspect_service},
     {OUTCOME_OK, start_build},
     {OUTCOME_OK, follow_rollout},

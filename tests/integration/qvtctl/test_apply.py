@@ -192,7 +192,7 @@ class PolicySet(ApplyCase):
 class ModeOfAService(ApplyCase):
     REFUSAL = ("qvtctl: nothing was changed: setting mode for 'orders' has no effect, because a find reads the policy of its "
                "actor type (Cart, Order); "
-               "run `qvtctl policy update Cart --mode backward && qvtctl policy update Order --mode backward`\n")
+               "run `qvtctl policy update Cart --mode backward && qvtctl policy update Order --mode backward`")
 
     def setUp(self):
         super().setUp()
@@ -211,9 +211,12 @@ class ModeOfAService(ApplyCase):
 
     def test_each_command_refuses_it_and_names_a_command_that_acts(self):
         file = self.save("policies: [{service: orders, mode: backward}]")
-        for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
-                      ["policy", "set", "orders", "--mode", "backward"], ["policy", "update", "orders", "--mode", "backward"]):
-            self.assertEqual(self.REFUSAL, self.warnings(*words, expected=USAGE), words)
+        for flags in (["--dry-run"], []):
+            refusal = self.warnings("apply", "-f", file, *flags, expected=USAGE)
+            self.assertEqual(f"{self.REFUSAL}, and correct the file\n", refusal)
+        self.assertIn("Order --mode backward --output json`", self.warnings("apply", "-f", file, "-o", "json", expected=USAGE))
+        for verb in ("set", "update"):
+            self.assertEqual(f"{self.REFUSAL}\n", self.warnings("policy", verb, "orders", "--mode", "backward", expected=USAGE))
         refusal = self.warnings("policy", "set", "orders", "--range", ">=1 <3", expected=USAGE)
         self.assertIn("--range '>=1 <3' --mode range`", refusal)
         self.assertEqual({}, self.policies())

@@ -165,6 +165,32 @@ class CompletedRollout(Case):
         self.warns("rollout", "rollback", "shop")
         self.assertEqual("REJECTED", self.standings()["1.1.0"])
 
+    def in_job(self, *words):
+        return harness.qvtctl("rollout", "rollback", *words, server=self.server, environment={"CI": "true"})
+
+    def test_a_job_needs_the_name_although_an_old_silo_runs(self):
+        for words in (["shop", "--dry-run"], ["shop", "--yes"], ["Order"], ["shop", "--gradually", "--why=it's slow"]):
+            code, _, error = self.in_job(*words)
+            self.assertEqual((REFUSED, "PROVEN"), (code, self.standings()["1.1.0"]), words)
+        self.assertRegex(error, "BUILD_NOT_NAMED.*reject the proven build b2.*--gradually --why .* --version b2`")
+
+        [command] = re.findall("`qvtctl (.*?)`", error)
+        harness.qvtctl(*shlex.split(command), check=True, environment={"CI": "true"})
+        self.assertEqual(("REJECTED", "it's slow"), (self.standings()["1.1.0"], self.rollout()["reason"]))
+        self.assertEqual(DONE, self.in_job("shop").returncode)
+
+    def test_a_job_needs_no_name_for_an_open_rollout(self):
+        self.start("c", "c3", "1.2.0")
+        self.assertEqual(DONE, self.in_job("shop").returncode)
+        self.assertEqual({"1.0.0": "PROVEN", "1.1.0": "PROVEN", "1.2.0": "REJECTED"}, self.standings())
+
+    def test_a_job_needs_the_version_of_a_type_too(self):
+        self.register("cart-1", "Cart=1.0.0")
+        self.register("cart-2", "Cart=2.0.0")
+        self.warns("rollout", "start", "Cart", "2.0.0", "--from=1.0.0", "--steps=100%:1h")
+        self.warns("rollout", "advance", "Cart")
+        self.assertRegex(self.in_job("Cart").stderr, "reject the proven version 2.0.0.*--version 2.0.0`")
+
     def test_a_rollback_that_moves_nobody_needs_the_name(self):
         self.warns("silo", "unregister", "a")
         self.refused("BUILD_NOT_NAMED", "rollout", "rollback", "shop", "--dry-run")

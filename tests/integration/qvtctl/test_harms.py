@@ -5,13 +5,14 @@ import os
 import re
 import subprocess
 import threading
+import time
 from concurrent import futures
 
 import grpc
 
 from imports import harness
 from apply_case import EVERY_KEY, ApplyCase
-from exit_codes import DONE, REFUSED
+from exit_codes import DONE, REFUSED, UNREACHABLE, USAGE
 from terminal import QUESTION, Terminal
 
 CUT_OFF = "qvtctl policy set --mode strict"
@@ -22,7 +23,6 @@ class HarmCase(ApplyCase):
         super().setUp()
         self.environment = {**os.environ, "PATH": f"{harness.BIN_DIR.resolve()}:{os.environ['PATH']}",
                             "QVT_ENDPOINTS": self.server.grpc}
-        self.environment.pop("CI", None)
 
     def terminal(self):
         return Terminal(self, self.file.parent, self.environment)
@@ -159,32 +159,61 @@ class Relay(grpc.GenericRpcHandler):
         server.start()
         case.addCleanup(server.stop, 0)
 
+    def check_change(self, request):
+        return self.channel.unary_unary("/quark.version.v1.VersionTracker/CheckChange")(request)
+
     def service(self, details):
         call = self.channel.unary_unary(details.method)
         hook = self.hooks.get(details.method.split("/")[-1], lambda request, _: call(request))
         return grpc.unary_unary_rpc_method_handler(hook)
 
 
+def hang(_, context):
+    ended = threading.Event()
+    if context.add_callback(ended.set):
+        ended.wait()
+    return b""
+
+
+def fail_with(code):
+    return lambda _, context: context.abort(code, "no")
+
+
 class OtherTrackers(ServedCaller):
-    def test_a_check_that_fails_or_hangs_changes_nothing_for_the_command(self):
-        limits = []
-
-        def hang(_, context):
-            limits.append(context.time_remaining())
-            ended = threading.Event()
-            if context.add_callback(ended.set):
-                ended.wait()
-            return b""
-
-        def fail_with(code):
-            return lambda _, context: context.abort(code, "no")
-
-        for check in (hang, fail_with(grpc.StatusCode.PERMISSION_DENIED), fail_with(grpc.StatusCode.UNIMPLEMENTED)):
-            relay = Relay(self, CheckChange=check)
+    def test_a_check_that_is_refused_changes_nothing_for_the_command(self):
+        for code in (grpc.StatusCode.PERMISSION_DENIED, grpc.StatusCode.UNIMPLEMENTED):
+            relay = Relay(self, CheckChange=fail_with(code))
             self.assertEqual("", self.script(f"qvtctl policy update --mode strict --endpoint {relay.address}").stderr)
             self.assertNotIn("orders-", self.found())
             self.run_ok("policy", "update", "--mode=backward")
-        self.assertLess(max(limits), 2.1)
+
+    def test_a_slow_check_still_finds_the_harm(self):
+        relay = Relay(self, CheckChange=lambda request, _: time.sleep(2.2) or relay.check_change(request))
+        self.assertIn("checkout", self.script(f"{CUT_OFF} --endpoint {relay.address} --timeout 1m", REFUSED).stderr)
+        self.assertIn("orders-1", self.found())
+
+    def test_a_check_without_an_answer_needs_yes(self):
+        unavailable, revision = Relay(self, CheckChange=fail_with(grpc.StatusCode.UNAVAILABLE)), self.revision()
+        for words in ("policy set", "policy delete", "apply -f qvt.yaml", "apply -f qvt.yaml --dry-run", "floor set Order 2",
+                      "snapshot restore old --force", "snapshot restore old --force --dry-run", "silo cordon orders-1",
+                      "silo update orders-1 --label rack=7"):
+            refusal = self.script(f"qvtctl {words} --endpoint {unavailable.address}", UNREACHABLE).stderr
+            self.assertIn("nothing was changed, because the check for harm got no answer", refusal)
+
+        broken = Relay(self, CheckChange=fail_with(grpc.StatusCode.INTERNAL))
+        self.assertIn("got no answer", self.script(f"{CUT_OFF} --endpoint {broken.address}", REFUSED).stderr)
+
+        silent = Relay(self, CheckChange=hang)
+        refusal = self.script(f"{CUT_OFF} --endpoint {silent.address} --timeout 2s", UNREACHABLE).stderr
+        self.assertEqual(revision, self.revision())
+
+        self.assertIn("warning: the check for harm got no answer", self.script(re.search("`(.*--yes)`", refusal)[1]).stderr)
+        self.assertNotIn("orders-", self.found())
+
+    def test_a_list_without_an_answer_lets_no_key_into_the_wrong_policy(self):
+        relay, revision = Relay(self, ListServices=fail_with(grpc.StatusCode.UNAVAILABLE)), self.revision()
+        self.script(f"qvtctl policy update Order --keep-current --endpoint {relay.address}", UNREACHABLE)
+        self.assertEqual(revision, self.revision())
 
     def test_an_update_keeps_the_fields_of_a_newer_tracker(self):
         # Field 99 of the default policy, and field 99 of its `rollout`, beside keep_current.
@@ -227,6 +256,21 @@ class Rollouts(HarmCase):
         self.assertRegex(self.script(f"{release} --yes", REFUSED).stderr, "warning: .*second service.*undo")
         self.assertTrue(started.exists())
 
+    def test_a_release_starts_nothing_until_its_check_has_an_answer(self):
+        self.start_build("v1")
+        answers = threading.Event()
+        relay = Relay(self, CheckChange=lambda request, context: relay.check_change(request) if answers.is_set()
+                      else context.abort(grpc.StatusCode.UNAVAILABLE, "no"))
+        release = f"qvtctl release Orders v2 --start 'touch started; false' --stop true --endpoint {relay.address}"
+        self.assertIn("no tracker has answered", self.script(f"{release} --for 1s", UNREACHABLE).stderr)
+
+        with subprocess.Popen(release, shell=True, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+                              cwd=self.file.parent, env=self.environment) as running:
+            self.assertIn("tries again", running.stderr.readline())
+            answers.set()
+            self.assertIn("second service", running.stderr.read())
+        self.assertFalse((self.file.parent / "started").exists())
+
     def test_the_undo_of_a_restore_rejects_the_build_again(self):
         self.open_rollout()
         self.script("qvtctl rollout skip orders v2 --why test && qvtctl rollout wait orders v2 && qvtctl snapshot save old && "
@@ -249,12 +293,44 @@ class Rollouts(HarmCase):
         self.follow(self.script("qvtctl snapshot restore old --force --yes").stderr)
         self.assertEqual(before, self.found())
 
-    def test_steps_in_the_wrong_policy_name_the_right_one(self):
+    def test_keys_in_the_wrong_policy_are_refused_and_the_advice_makes_the_whole_change(self):
+        self.start_build("v1")
+        self.save("policies: [{actorType: Order, rollout: {keepCurrent: true}}]")
+        self.assertIn("correct the file", self.script("qvtctl apply -f qvt.yaml", USAGE).stderr)
+
+        for words in ("set Order", "update Order", "set orders", "update orders"):
+            line = f"qvtctl policy {words} --steps 5%:approval,100% --no-older --selector latest --why 'for {words}'"
+            refusal = self.script(line, USAGE).stderr
+            self.assertEqual({}, self.policies())
+
+            self.follow(refusal)
+            self.assertEqual({"noOlder": True, "selector": "SELECTOR_LATEST"}, self.policies()["Order"])
+            self.assertNotIn("selector", self.policies()["orders"])
+            self.assertIn("5%:approval", self.run_ok("policy", "get", "orders"))
+            self.assertEqual(2, self.run_ok("audit").count(f"for {words}"))
+            self.script("qvtctl policy delete Order && qvtctl policy delete orders")
+
+    def test_stored_keys_without_effect_hinder_no_other_write(self):
+        self.save("policies: [{actorType: Order, mode: backward, rollout: {steps: ['5%:approval', '50%:1m', '100%'], "
+                  "keepCurrent: false, tolerate: {latency: 50ms}}}, {service: orders, noOlder: true}]")
+        self.script("qvtctl apply -f qvt.yaml && qvtctl policy list -o yaml >export")
+        self.register("orders-1", "Order=1.1.0", flags=["--service=orders", "--build=v1"])
+        self.assertIn("orders-1", self.found())
+        policies = self.policies()
+
+        self.assertEqual(2, self.script("qvtctl apply -f qvt.yaml").stderr.count("no effect"))
+        self.follow(self.script("qvtctl policy delete Order --yes").stderr)
+        self.assertEqual(policies, self.policies())
+
+        self.script("qvtctl policy update Order --min-ready 3 --remove steps && qvtctl policy update orders --remove noOlder")
+        self.script("qvtctl apply -f export")
+        self.assertEqual(policies, self.policies())
+
+    def test_steps_under_a_similar_name_only_get_a_warning(self):
         self.start_build("v1")
         self.save("policies: [{service: ORDERS, rollout: {steps: ['5%:approval', '100%']}}]")
 
-        for words in ("policy set Order --steps 5%:approval,100%", "policy update Orders --steps 5%:approval,100%",
-                      "apply -f qvt.yaml"):
+        for words in ("policy update Orders --steps 5%:approval,100%", "apply -f qvt.yaml"):
             self.follow(self.script(f"qvtctl {words}").stderr)
             self.assertIn("5%:approval", self.run_ok("policy", "get", "orders"))
             self.run_ok("policy", "delete", "orders")
@@ -273,6 +349,74 @@ class Rollouts(HarmCase):
 
         self.run_ok("policy", "update", "--steps=100%")
         self.run_ok("policy", "update", "orders", "--keep-current", "--max-load=3")
+
+
+class StrandedBuild(HarmCase):
+    """Build 1.0.0 of front calls store 1.0.0, which has stopped. Build 1.1.0 calls store 1.1.0."""
+
+    def setUp(self):
+        super().setUp()
+        for version in ("1.0.0", "1.1.0"):
+            self.start("store", version)
+        self.start("front", "1.0.0")
+        self.script("qvtctl rollout skip store 1.1.0 --why test && qvtctl rollout wait store 1.1.0")
+        self.start("front", "1.1.0")
+        self.run_ok("silo", "unregister", "store-1.0.0")
+
+    def start(self, service, version, calls=None):
+        self.register(f"{service}-{version}", f"{service}={version}", flags=[f"--service={service}", f"--build={version}"])
+        if service == "front":
+            self.server.curl("GET", f"/v1/actor-types/store/compatible-silos?version={calls or version}&caller=front-{version}")
+
+    def complete(self, build):
+        self.script(f"qvtctl rollout skip front {build} --why test && qvtctl rollout wait front {build}")
+
+    def rejected(self):
+        return re.findall(r"front +(\S+) +REJECTED", self.run_ok("services", "front"))
+
+    def refusal(self, words):
+        refusal = self.script(f"qvtctl rollout {words}", REFUSED).stderr
+        self.assertIn('build 1.0.0, and that build asks for "store" 1.0.0', refusal)
+        self.assertEqual([], self.rejected())
+        return refusal
+
+    def test_a_script_needs_yes_to_go_back_but_not_to_repeat_that(self):
+        self.refusal("rollback front")
+        self.refusal("reject front 1.1.0 --why test")
+        self.complete("1.1.0")
+        self.run_ok("silo", "unregister", "front-1.0.0")
+        self.assertRegex(self.script("qvtctl rollout rollback front --version 1.1.0 --dry-run").stderr, "warning: .*store")
+        self.refusal("rollback front --version 1.1.0")
+
+        self.follow(self.refusal("reject front 1.1.0 --why 'wrong prices'"))
+        self.assertEqual(["1.1.0"], self.rejected())
+        self.assertIn("wrong prices", self.run_ok("audit"))
+        self.script("qvtctl rollout rollback front && qvtctl rollout reject front 1.1.0 --why again")
+
+    def test_a_person_is_asked(self):
+        terminal = self.terminal()
+        self.assertIn(QUESTION, terminal.type("qvtctl rollout rollback front\n"))
+        self.assertIn("ROLLED_BACK", terminal.type("y\n"))
+
+    def test_a_standby_that_would_get_the_actors_counts_too(self):
+        self.complete("1.1.0")
+        self.start("front", "1.2.0", calls="1.1.0")
+        self.complete("1.2.0")
+        self.run_ok("silo", "unregister", "front-1.1.0")
+        self.refusal("rollback front")
+        self.assertRegex(self.script("qvtctl rollout rollback front --dry-run").stderr, "warning: .*build 1.0.0.*store")
+
+        self.script("qvtctl rollout reject front 1.1.0 --why 'it has no actors'")
+
+    def test_a_shared_outage_needs_no_yes(self):
+        self.run_ok("silo", "unregister", "store-1.1.0")
+        self.script("qvtctl rollout rollback front")
+        self.assertEqual(["1.1.0"], self.rejected())
+
+    def test_a_check_without_an_answer_stops_no_rollback(self):
+        relay = Relay(self, CheckChange=fail_with(grpc.StatusCode.UNAVAILABLE))
+        self.script(f"qvtctl rollout rollback front --endpoint {relay.address}")
+        self.assertEqual(["1.1.0"], self.rejected())
 
 
 if __name__ == "__main__":

@@ -122,7 +122,7 @@ def roll_back(story, dice, service):
         release_again(story, dice, service)
     elif dice.choice([True, False]):
         with story.announced_outage():
-            story.assertRegex(story.command(*rollback).stdout, MISSING_VERSION)
+            story.assertRegex(story.command(*rollback, "--yes").stdout, MISSING_VERSION)
             story.go_back_to(story.current(service))
 
 

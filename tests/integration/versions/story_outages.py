@@ -19,9 +19,10 @@ class Others(TwoServices):
         self.assert_stopped("front-1.1.0", "orders-1.1.0")
         self.assert_no_call_lost()
 
-    def test_a_rollback_warns_of_a_missing_version_and_the_working_build_stays(self):
+    def test_a_rollback_to_a_stranded_build_needs_a_yes_and_the_working_build_stays(self):
         self.release_in_order_under_strict()
-        for flags in (["--dry-run"], []):
+        self.assertIn(MISSING_ORDERS, self.qvtctl("rollout", "rollback", "front", "--version=1.1.0", code=REFUSED))
+        for flags in (["--dry-run"], ["--yes"]):
             self.assertRegex(self.qvtctl("rollout", "rollback", "front", "--version=1.1.0", *flags),
                              f"warning: .*{MISSING_ORDERS}")
         self.release("front", "1.0.0", code=REFUSED)
@@ -77,7 +78,7 @@ class Others(TwoServices):
 
         self.qvtctl("policy", "set", "Front", "--mode", "minor")
         billing = self.start_caller("billing", "Front", "2.1.0")
-        self.qvtctl("rollout", "rollback", "front", "--version=2.1.0")
+        self.qvtctl("rollout", "rollback", "front", "--version=2.1.0", "--yes")
         self.start_build("front", "2.0.0")
         until(lambda: self.get("actor-types/front/rollout")["rollout"]["targetVersion"] == "2.0.0", what="the repeated rollout")
 
