@@ -207,9 +207,9 @@ class Tasks(Reader):
             return json.loads(self.succeed("api actor-types/OrderActor/policy"))["policy"]
 
         page = read("tasks/curl.md")
-        self.start_silos(OLD, 3)
         self.succeed("qvtctl policy update --mode patch --max-load 3")
         self.succeed("qvtctl policy update OrderActor --selector latest --keep-current=false")
+        self.start_silos(OLD, 3)
         self.follow(page[: page.index("## Start a rollout")])
 
         self.succeed("qvtctl policy update --mode major --max-load 5 --keep-current --no-older")
