@@ -48,6 +48,7 @@ qvt_library(qvt_store
         sqlite/file.c
         sqlite/log.c
         sqlite/monitor.c
+        sqlite/reserve.c
         sqlite/saved.c
         sqlite/sqlite.c
         sqlite/stamp.c

@@ -52,9 +52,9 @@ static void find_refused_writes(struct problems *problems)
     const struct store *store = problems->cluster->api->options.store;
     const struct store_metrics *metrics = store_metrics(store);
     const int64_t age_us = store_monotonic_us(store) - metrics->failed_us;
-    const struct problem problem = {.kind = PROBLEM_KIND_STORE_REFUSES_WRITES,
-                                    .severity = SEVERITY_CRITICAL,
-                                    .subject = qvt_slice_text(problems->cluster->name)};
+    struct problem problem = {.kind = PROBLEM_KIND_STORE_REFUSES_WRITES,
+                              .severity = SEVERITY_CRITICAL,
+                              .subject = qvt_slice_text(problems->cluster->name)};
 
     if (metrics->failure.status != QVT_OK && (!store_is_shared(store) || age_us < SHARED_REFUSAL_US)) {
         problems_add(problems, &problem,
@@ -66,6 +66,12 @@ static void find_refused_writes(struct problems *problems)
                      "the store takes no writes, so nobody can roll back or register a silo. %s. Repair the store, and "
                      "the tracker goes on by itself",
                      store_append_refusal(store));
+    } else if (store_disk(store)->is_full) {
+        problem.severity = SEVERITY_WARNING;
+        problems_add(problems, &problem,
+                     "the disk of the database is full, so the tracker writes into a reserve of at most 4 MiB. When "
+                     "that is used up, nobody can roll back or register a silo. Make room on the disk, and this "
+                     "problem ends by itself");
     }
 }
 

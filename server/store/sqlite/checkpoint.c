@@ -14,9 +14,27 @@
 
 enum { CHECKPOINT_TICKS = 3, CHECKPOINT_TICKS_UNDER_LOAD = 8 };
 
+/* A file that grows also needs room for the records of the file system. */
+enum { CHECKPOINT_SLACK_BYTES = 64 << 10 };
+
+/* A checkpoint that fails even with the reserve would use up the room that later writes need. One that succeeds lets
+ * the log give back more than the file takes. */
+static bool free_room_for_checkpoint(struct sqlite_store *store)
+{
+    const int64_t growth = sqlite_file_pending_growth(&store->file);
+    return growth >= 0 && growth <= store->reserve.bytes &&
+           sqlite_reserve_free(&store->reserve, &store->file, growth + CHECKPOINT_SLACK_BYTES);
+}
+
 bool sqlite_checkpoint(struct sqlite_store *store, int mode)
 {
-    const bool has_succeeded = sqlite_file_checkpoint(&store->file, mode);
+    qvt_status status = sqlite_file_checkpoint(&store->file, mode);
+    if (status == QVT_RESOURCE_EXHAUSTED && free_room_for_checkpoint(store)) {
+        mode = SQLITE_CHECKPOINT_TRUNCATE;
+        status = sqlite_file_checkpoint(&store->file, mode);
+    }
+
+    const bool has_succeeded = status == QVT_OK;
     sqlite_stamps_note_checkpoint(&store->stamps, has_succeeded);
     store->idle_ticks = 0;
     store->is_under_load = mode == SQLITE_CHECKPOINT_PASSIVE;

@@ -3,7 +3,8 @@
  * one cluster: each is told what the others append. The process ends if fsync fails: nothing is known of the disk
  * then.
  *
- * The store writes deleted files anew, and gives up a file that somebody has replaced. store_disk reports both. */
+ * The store writes deleted files anew, and gives up a file that somebody has replaced. It keeps a reserve of room for
+ * a full disk. store_disk reports all three. */
 #ifndef QVT_SERVER_STORE_SQLITE_SQLITE_H
 #define QVT_SERVER_STORE_SQLITE_SQLITE_H
 

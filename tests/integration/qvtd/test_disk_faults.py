@@ -147,7 +147,7 @@ class Deletions(DiskCase):
         self.assertEqual(([], 0), (self.problems(), self.gauge("qvt_store_deleted")))
         self.server.restart(crash=True)
         self.assertEqual((["Before"], [*silos, "before"]), (self.policies(), self.silos()))
-        self.assertEqual({"qvt.db", "qvt.db-wal"}, set(self.contents()))
+        self.assertEqual({"qvt.db", "qvt.db-wal", "qvt.db-reserve"}, set(self.contents()))
 
     def test_each_deleted_file_is_written_anew_before_the_next_write(self):
         silos = []

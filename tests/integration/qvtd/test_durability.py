@@ -181,7 +181,7 @@ class KillNine(harness.TestCase):
         self.assertGreater(operator.acknowledged, self.rounds)
 
         self.assertNotRegex(server.log(), 'level=(warn|error) event="store')
-        self.assertEqual({"qvt.db", "qvt.db-wal"}, set(os.listdir(self.folder)))
+        self.assertEqual({"qvt.db", "qvt.db-wal", "qvt.db-reserve"}, set(os.listdir(self.folder)))
 
     def expect_everything(self, server, workers, seen):
         found, head = self.records(server)
@@ -274,10 +274,10 @@ class FullDisk(harness.TestCase):
         )
 
     @contextlib.contextmanager
-    def small_disk(self):
+    def small_disk(self, size="3m"):
         path = f"{self.folder}/disk"
         os.mkdir(path)
-        done = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=3m", "tmpfs", path], capture_output=True, check=False)
+        done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", path], capture_output=True, check=False)
         if done.returncode != 0:
             self.skipTest("no permission to mount a small disk; the limit on the file's size stands for it")
         try:
@@ -291,6 +291,43 @@ class FullDisk(harness.TestCase):
                 self.expect_consistent(
                     server, lambda: subprocess.run(["mount", "-o", "remount,size=32m", path], check=True)
                 )
+
+    def take_all_room(self, path):
+        with open(f"{path}/filler", "ab", buffering=0) as filler, self.assertRaisesRegex(OSError, "No space"):
+            while True:
+                filler.write(bytes(4096))
+
+    def store_problems(self, server):
+        problems = server.curl("GET", "/v1/status").json["problems"]
+        return [(one["kind"], one["severity"]) for one in problems if "STORE" in one["kind"]]
+
+    def test_the_reserve_takes_writes_while_another_program_fills_the_disk(self):
+        def register(silo_id, lease="600s"):
+            silo = {"siloId": silo_id, "address": silo_id, "port": 1, "leaseTtl": lease, "labels": {"a": "x" * 1000}}
+            self.assertEqual(200, server.curl("POST", "/v1/silos", {"silo": silo}).status, silo_id)
+
+        with self.small_disk("8m") as path, harness.Server(f"sqlite:{path}/qvt.db") as server:
+            register("crashed", lease="2s")
+            self.assertEqual([], self.store_problems(server))
+
+            for number in range(300):
+                self.take_all_room(path)
+                register(f"silo-{number}")
+            self.assertEqual(0, harness.qvtctl("policy", "set", "Order", "--mode", "backward", server=server).returncode)
+            harness.until(lambda: "DEAD" in server.curl("GET", "/v1/silos/crashed").body, what="the expiry")
+            self.assertEqual([("PROBLEM_KIND_STORE_REFUSES_WRITES", "SEVERITY_WARNING")], self.store_problems(server))
+            self.assertEqual(200, server.curl("GET", "/readyz/writes").status)
+            self.assertEqual(1, server.log().count('event="store uses its reserve"'))
+
+            server.restart(crash=True)
+            self.take_all_room(path)
+            register("after")
+            self.assertEqual(301, sum(silo_id != "crashed" for silo_id in self.ids(server)[0]))
+            self.assertIn("BACKWARD", server.curl("GET", "/v1/policies").body)
+
+            os.unlink(f"{path}/filler")
+            harness.until(lambda: not self.store_problems(server), what="the return of the reserve")
+            self.assertEqual(4 << 20, os.stat(f"{path}/qvt.db-reserve").st_size)
 
 
 if __name__ == "__main__":

@@ -137,7 +137,7 @@ void scene_restart(struct scene *scene)
 
 void scene_deinit(struct scene *scene)
 {
-    static const char *const suffixes[] = {"", "-wal", "-journal", ".copy"};
+    static const char *const suffixes[] = {"", "-wal", "-reserve", "-journal", ".copy"};
     scene_stop(scene);
     QVT_ASSERT(uv_loop_close(&scene->loop) == 0);
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
