@@ -85,10 +85,7 @@ static void find_volatile_store(struct problems *problems)
     const struct problem problem = {.kind = PROBLEM_KIND_STORE_VOLATILE,
                                     .severity = SEVERITY_WARNING,
                                     .subject = qvt_slice_text(problems->cluster->name)};
-    problems_add(problems, &problem,
-                 "%s, or give qvtd --redis-volatile if the data may be lost. Until then, trackers refuse to start if "
-                 "this Redis is empty",
-                 volatility);
+    problems_add(problems, &problem, "%s. Until then, trackers refuse to start if this Redis is empty", volatility);
 }
 
 static void find_hung_disk(struct problems *problems, const struct store_disk *disk)

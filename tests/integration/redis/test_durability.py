@@ -2,13 +2,14 @@
 """What a tracker checks in Redis when it starts, and how it goes on if Redis refuses writes or answers slowly."""
 
 import json
+import re
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from imports import harness
 import redis_harness
-from redis_harness import Proxy, RedisServer, until
+from redis_harness import Proxy, RedisServer, Sentinel, until
 
 CHECKED = {"QVT_REDIS_VOLATILE": "false"}
 EVICTS = ("--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
@@ -31,8 +32,18 @@ class Volatile(StartCase):
         status = json.loads(harness.qvtctl("status", "-o", "json", server=server).stdout)
         return [problem["text"] for problem in status.get("problems", []) if problem["kind"].endswith("STORE_VOLATILE")]
 
+    def master_with_replica(self):
+        master = self.use(RedisServer("--repl-diskless-sync-delay", "0"))
+        self.use(RedisServer("--replicaof", "127.0.0.1", str(master.port), aof=True))
+        until(lambda: "connected_slaves:1" in master.cli("INFO", "replication"), what="the replica")
+        return master
+
     def test_no_store_begins_in_a_redis_that_can_lose_it(self):
-        servers = {"appendonly yes": self.use(RedisServer()), "noeviction": self.use(RedisServer(*EVICTS, aof=True))}
+        servers = {
+            "appendonly yes": self.use(RedisServer()),
+            "noeviction": self.use(RedisServer(*EVICTS, aof=True)),
+            "only with Sentinel or Redis Cluster.*ElastiCache": self.master_with_replica(),
+        }
         with ThreadPoolExecutor() as pool:
             ends = list(pool.map(self.fail_to_start, servers.values()))
 
@@ -42,17 +53,16 @@ class Volatile(StartCase):
             self.assertEqual("0", redis.cli("EXISTS", "qvt:clusters"))
 
     def test_a_redis_that_is_durable_or_does_not_say_is_accepted(self):
-        master = self.use(RedisServer("--repl-diskless-sync-delay", "0"))
-        self.use(RedisServer("--replicaof", "127.0.0.1", str(master.port)))
-        servers = {
-            "a replica": master,
-            "an append-only file": self.use(RedisServer(aof=True)),
-            "no maxmemory": self.use(RedisServer("--maxmemory-policy", "allkeys-lru", aof=True)),
-            "no INFO": self.use(RedisServer("--rename-command", "INFO", "")),
+        sentinel = self.use(Sentinel(self.master_with_replica().port))
+        urls = {
+            "a replica under Sentinel": f"redis+sentinel://{sentinel.address}/mymaster",
+            "an append-only file": self.use(RedisServer(aof=True)).url,
+            "no maxmemory": self.use(RedisServer("--maxmemory-policy", "allkeys-lru", aof=True)).url,
+            "no INFO": self.use(RedisServer("--rename-command", "INFO", "")).url,
         }
-        for name, redis in servers.items():
+        for name, url in urls.items():
             with self.subTest(name):
-                server = self.replica(redis.url, environment=CHECKED)
+                server = self.replica(url, environment=CHECKED)
                 self.assertEqual(200, self.register(server).status)
                 self.assertEqual([], self.problems(server))
 
@@ -67,6 +77,25 @@ class Volatile(StartCase):
 
         redis.cli("CONFIG", "SET", "appendonly", "yes")
         until(lambda: not self.problems(server), what="the end of the problem")
+
+    def test_a_demand_for_a_replica_counts_only_with_a_fail_over_and_from_redis_7(self):
+        redis = self.use(RedisServer())
+        self.register(self.replica(redis.url))
+        redis.cli("CONFIG", "SET", "min-replicas-to-write", "1")
+
+        for version, has_cluster, is_volatile in ((7, 0, True), (7, 1, False), (6, 1, True)):
+            def pretend(data, version=version, has_cluster=has_cluster):
+                data = data.replace(b"cluster_enabled:0", b"cluster_enabled:%d" % has_cluster)
+                return re.sub(rb"redis_version:\d", b"redis_version:%d" % version, data)
+
+            with self.subTest(version=version, has_cluster=has_cluster):
+                link = self.use(Proxy(redis.port))
+                link.rewrite = pretend
+                server = self.replica(link.url, environment=CHECKED)
+
+                # The tracker asks for INFO just before it tries an append, which this Redis refuses.
+                until(lambda server=server: "NOREPLICAS" in server.curl("GET", "/v1/status").body, what="the survey")
+                self.assertEqual(is_volatile, bool(self.problems(server)))
 
 
 class Refusals(StartCase):
