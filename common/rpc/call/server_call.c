@@ -14,6 +14,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/percent.h"
 #include "base/utf8.h"
 #include "rpc/call/server_caller.h"
@@ -116,6 +117,7 @@ static void reset_call(qvt_rpc_server_call *call)
     } else {
         arena_reset(&call->arena);
     }
+    call->arena.cap = call->server->options.max_call_memory_bytes;
 
     call->unary.caller = 0;
     call->conn = NULL;
@@ -513,6 +515,12 @@ void *qvt_rpc_server_call_context(const qvt_rpc_server_call *call)
 void *qvt_rpc_server_call_alloc(qvt_rpc_server_call *call, size_t size)
 {
     return arena_alloc(&call->arena, size);
+}
+
+size_t server_caller_allow_memory(qvt_rpc_server_call *call, size_t bytes)
+{
+    call->arena.cap = max_size(call->arena.cap, bytes);
+    return call->arena.cap;
 }
 
 static qvt_status add_metadata(struct metadata_list *list, const qvt_rpc_metadata_entry *entry)

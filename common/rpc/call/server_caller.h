@@ -1,4 +1,5 @@
-/* Whether the client of a server's call still waits, and whether it reads. This is not part of the installed library. */
+/* Whether the client of a server's call still waits, whether it reads, and how much memory its request may take. This is
+ * not part of the installed library. */
 #ifndef QVT_RPC_CALL_SERVER_CALLER_H
 #define QVT_RPC_CALL_SERVER_CALLER_H
 
@@ -11,5 +12,8 @@ bool server_caller_has_gone(const qvt_rpc_server_call *call);
 /* Whether the call's connection has queued more than half of max_queued_bytes. The other half should stay free for its
  * unary calls, which wait while the connection is full. */
 bool server_caller_is_behind(const qvt_rpc_server_call *call);
+
+/* Lets this call allocate so many bytes, if max_call_memory_bytes allows fewer. Returns its limit. */
+size_t server_caller_allow_memory(qvt_rpc_server_call *call, size_t bytes);
 
 #endif

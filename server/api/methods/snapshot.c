@@ -13,6 +13,7 @@
 #include "quark/version/v1/silo.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/message_size.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/many.h"
@@ -262,16 +263,16 @@ struct snapshot {
     struct buf others; /* the records that come behind the silos */
 };
 
-/* A snapshot that is larger than a message could not be restored. */
+/* A backup must not fail for --max-message-bytes, because an operator can raise that flag for the restore. But no
+ * tracker restores more than its highest value. */
 static qvt_status check_size(const struct read *read, qvt_error *error)
 {
-    size_t bytes = read->encoder.out->len;
-    uint32_t most = read->api->options.message_bytes_max;
-    if (bytes <= most) {
+    const size_t bytes = read->encoder.out->len;
+    if (bytes <= MESSAGE_BYTES_MAX) {
         return QVT_OK;
     }
     return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "SNAPSHOT_TOO_LARGE",
-                         "the snapshot has %zu bytes; --max-message-bytes allows %u", bytes, (unsigned)most);
+                         "the snapshot has %zu bytes, and no tracker restores more than %u", bytes, MESSAGE_BYTES_MAX);
 }
 
 static qvt_status begin_encoding(struct snapshot *snapshot, const struct mirror *mirror)

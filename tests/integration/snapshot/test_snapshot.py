@@ -2,6 +2,7 @@
 """What operators set moves between stores in a file, while the trackers go on working."""
 
 import os
+import re
 import stat
 import threading
 from pathlib import Path
@@ -181,18 +182,33 @@ class Moves(SnapshotTestCase):
         self.ctl_fails(NOT_FOUND, second, "snapshot", "restore", self.file, "--cluster", "green")
         self.ctl_fails(NOT_FOUND, second, "snapshot", "save", self.file, "--cluster", "green")
 
-    def test_a_large_snapshot_moves_where_the_limits_allow_it(self):
-        policy = {"mode": "COMPATIBILITY_MODE_RANGE", "range": " || ".join(f"^{major}.1.0" for major in range(1000000, 1000015))}
-        records = [{"record": {"key": f"{number:0>100}", "policy": policy}} for number in range(11000)]
+    def add_policies(self, server, keys, policy):
+        records = [{"record": {"key": key, "policy": policy}} for key in keys]
         snapshot = {"time": "2026-01-01T00:00:00Z", "records": records}
-        limits = ("--max-message-bytes=32MiB", "--bulk-bytes=32MiB")
-        first, second = (self.serve(*limits) for _ in range(2))
-        small = self.serve("--max-message-bytes=32MiB")
-        answer = small.curl("PUT", "/v1/snapshot", {"snapshot": snapshot})
-        self.assertEqual("SNAPSHOT_TOO_LARGE", answer.reason, answer)
-        self.assertEqual(200, first.curl("PUT", "/v1/snapshot", {"snapshot": snapshot}).status)
+        answer = server.curl("PUT", "/v1/snapshot", {"snapshot": snapshot, "force": True})
+        self.assertEqual(200, answer.status, answer)
+
+    def test_a_tracker_with_the_defaults_restores_what_it_saves(self):
+        """So many small records need more than --bulk-bytes, and more than --max-request-memory."""
+        first, second = self.serve(), self.serve()
+        for part in "abc":
+            self.add_policies(first, (f"{part}{number}" for number in range(18000)), {"mode": "COMPATIBILITY_MODE_MINOR"})
+
         self.ctl_ok(first, "snapshot", "save", self.file, "--timeout", "1m")
-        self.assertGreater(os.stat(self.file).st_size, 4 << 20)
+        self.ctl_ok(second, "snapshot", "restore", self.file, "--timeout", "1m")
+        self.assertEqual(54000, tracker.clusters(second)["default"]["policies"])
+
+    def test_the_save_of_a_larger_snapshot_names_the_flag_that_restores_it(self):
+        policy = {"mode": "COMPATIBILITY_MODE_RANGE", "range": " || ".join(f"^{major}.1.0" for major in range(1000000, 1000015))}
+        first = self.serve()
+        for part in "ab":
+            self.add_policies(first, (f"{part}{number:0>100}" for number in range(5500)), policy)
+
+        code, _, warning = harness.qvtctl("snapshot", "save", self.file, "--timeout", "1m", server=first)
+        self.assertEqual(0, code, warning)
+        self.assertIn("max-message-bytes", self.ctl_fails(REFUSED, first, "snapshot", "restore", self.file))
+
+        second = self.serve(re.search(r"--max-message-bytes=\w+", warning)[0])
         self.ctl_ok(second, "snapshot", "restore", self.file, "--timeout", "1m")
         self.assertEqual(11000, tracker.clusters(second)["default"]["policies"])
 
