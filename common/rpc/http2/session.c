@@ -12,12 +12,19 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/http2/pool.h"
 #include "rpc/http2/session_private.h"
 
-/* nghttp2 has this function since 1.67. The symbol is weak, because the program may run with another version of the
- * library than it was built with. It is NULL if the library lacks it. */
+/* nghttp2 has these functions since 1.67 and 1.71. The symbols are weak, because the program may run with another
+ * version of the library than it was built with. A symbol is NULL if the library lacks it. */
 __attribute__((weak)) void nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_t burst, uint64_t rate);
+__attribute__((weak)) void nghttp2_option_set_max_outbound_queue_size(nghttp2_option *option, size_t frames);
+
+enum { SERVER_QUEUED_FRAMES = 5000, SERVER_QUEUED_FRAMES_A_STREAM = 4 };
+
+/* About the largest block of headers that nghttp2 takes from the wire. */
+enum { HEADER_BYTES_MARGIN = 128 * 1024 };
 
 enum { STOP_WHY_MAX = 64, SERVER_GLITCHES_AT_ONCE = 100000, SERVER_GLITCHES_A_SECOND = 10000 };
 
@@ -66,6 +73,22 @@ static void raise_glitch_limit(nghttp2_option *option, enum http2_role role)
     }
 }
 
+/* nghttp2 ends a connection if more than 5,000 frames wait to be sent. But a client's calls beyond the server's limit of
+ * streams wait there, so only the client's own program decides how many they are. A server may have a few frames
+ * waiting for each stream that it allows. */
+static void raise_queue_limit(nghttp2_option *option, const struct http2_session *session)
+{
+    if (nghttp2_option_set_max_outbound_queue_size == NULL) {
+        return;
+    }
+
+    size_t frames = SIZE_MAX;
+    if (session->role == HTTP2_SERVER) {
+        frames = SERVER_QUEUED_FRAMES + SERVER_QUEUED_FRAMES_A_STREAM * (size_t)session->options.max_concurrent_streams;
+    }
+    nghttp2_option_set_max_outbound_queue_size(option, frames);
+}
+
 static int make_ng(struct http2_session *session)
 {
     nghttp2_session_callbacks *callbacks = NULL;
@@ -86,6 +109,7 @@ static int make_ng(struct http2_session *session)
             nghttp2_option_set_stream_reset_rate_limit(option, UINT64_C(4) * resets, resets);
         }
         raise_glitch_limit(option, session->role);
+        raise_queue_limit(option, session);
 
         result = make_ng_with(session, callbacks, option);
     }
@@ -95,13 +119,20 @@ static int make_ng(struct http2_session *session)
     return result;
 }
 
+/* Since 1.72, nghttp2 resets a stream whose headers exceed the announced limit. The margin lets the session's owner
+ * refuse such a call first, with an error that names the cause. */
+static uint32_t announced_header_bytes(const struct http2_options *options)
+{
+    return (uint32_t)min_u64((uint64_t)options->max_header_bytes + HEADER_BYTES_MARGIN, UINT32_MAX);
+}
+
 /* SETTINGS_NO_RFC7540_PRIORITIES is left out: with it, nghttp2 1.52 keeps a pointer to an item that it freed when the
  * queue for it could not grow. */
 static int submit_settings(struct http2_session *session, const struct http2_options *options)
 {
     nghttp2_settings_entry entries[] = {
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, options->stream_window},
-        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, options->max_header_bytes},
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, announced_header_bytes(options)},
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, options->max_concurrent_streams},
     };
     size_t count = sizeof(entries) / sizeof(entries[0]);

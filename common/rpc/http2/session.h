@@ -106,7 +106,7 @@ struct http2_events {
 
 struct http2_options {
     uint32_t max_concurrent_streams; /* streams that the peer may open; clients ignore this */
-    uint32_t max_header_bytes;       /* a received header list; announced and enforced */
+    uint32_t max_header_bytes;       /* a received header list; the session announces a higher limit */
     uint32_t stream_window;          /* bytes of one stream that may be unconsumed; 65535 is HTTP/2's default */
     uint32_t connection_window;      /* at least 65535 */
     struct http2_pool *pool;         /* where nghttp2's memory comes from; outlives the session */

@@ -312,6 +312,36 @@ static void every_failing_allocation_ends_cleanly(void)
     EXPECT_COMPARE(nth, >, 30);
 }
 
+/* nghttp2 1.71 and later end the connection unless the session raises their limit. */
+static void thousands_of_streams_may_wait_for_the_peers_limit(void)
+{
+    enum { STREAMS = 6000 };
+    static const struct http2_header headers[] = {
+        {LITERAL(":method"), LITERAL("POST"), true},
+        {LITERAL(":scheme"), LITERAL("http"), true},
+        {LITERAL(":path"), LITERAL("/a/B"), true},
+        {LITERAL(":authority"), LITERAL("peer"), false},
+    };
+    static struct http2_stream streams[STREAMS];
+    struct pair pair;
+    start(&pair);
+    OK(pair_open(&pair, 0));
+    for (size_t i = 0; i < STREAMS; i++) {
+        http2_stream_init(&streams[i]);
+        OK(http2_stream_open(&streams[i], pair.client.session, headers, 4));
+    }
+    OK(pair_run(&pair));
+
+    OK(pair_respond(&pair.server.streams[0], false));
+    OK(pair_run(&pair));
+    EXPECT_TEXT(pair_log(&pair.client), ":status=200 headers");
+
+    pair_deinit(&pair);
+    for (size_t i = 0; i < STREAMS; i++) {
+        http2_stream_deinit(&streams[i]);
+    }
+}
+
 static void client_forbids_pushes(void)
 {
     /* The preface and the head of the frame come before the settings (RFC 9113 §3.4, §6.5.1). */
@@ -337,7 +367,8 @@ SUITE_MAIN("rpc/http2/session", SUITE_CASE(unary_call_may_arrive_in_pieces_of_an
            SUITE_CASE(trailers_only_is_one_block), SUITE_CASE(server_may_end_with_plain_data),
            SUITE_CASE(reset_closes_both_ends_with_its_code), SUITE_CASE(early_trailers_are_followed_by_the_reset),
            SUITE_CASE(refused_request_was_not_handled), SUITE_CASE(streams_over_the_peers_limit_wait),
-           SUITE_CASE(waiting_stream_may_be_reset), SUITE_CASE(freeing_a_session_closes_its_streams),
+           SUITE_CASE(waiting_stream_may_be_reset), SUITE_CASE(thousands_of_streams_may_wait_for_the_peers_limit),
+           SUITE_CASE(freeing_a_session_closes_its_streams),
            SUITE_CASE(header_list_over_the_limit_is_truncated_and_reported),
            SUITE_CASE(only_a_token_makes_the_server_wipe_its_memory), SUITE_CASE(bytes_that_are_not_http2_are_refused),
            SUITE_CASE(every_failing_allocation_ends_cleanly), SUITE_CASE(client_forbids_pushes))
