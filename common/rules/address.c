@@ -12,7 +12,7 @@
 
 #include "base/minmax.h"
 
-enum { ZONE_MAX = 64, FIRST_OF_IPV4 = 12, FIRST_GROUP_NET = 224 };
+enum { ZONE_MAX = 64, FIRST_OF_IPV4 = 12, FIRST_GROUP_NET = 224, LAST_GROUP_NET = 239 };
 
 static const char DIGITS[] = "0123456789";
 static const char EVERY_ADDRESS[] = "stands for every address of the machine: give the one that callers connect to";
@@ -187,19 +187,39 @@ const char *address_with_port(qvt_slice address, uint32_t port, char room[ADDRES
 
 /* ---- faults ---- */
 
+/* Multicast is 224.0.0.0/4 (RFC 1112 §4). The addresses above it belong to single machines, such as the pods of GKE.
+ * Only the broadcast address 255.255.255.255 does not. */
+static bool is_ipv4_group(uint32_t first_number, bool is_broadcast)
+{
+    return (first_number >= FIRST_GROUP_NET && first_number <= LAST_GROUP_NET) || is_broadcast;
+}
+
 static const char *find_ipv6_fault(const struct in6_addr *ip)
 {
-    static const uint8_t zeros[4] = {0};
+    static const uint8_t zeros[4] = {0}, broadcast[4] = {255, 255, 255, 255};
     const uint8_t *ipv4 = &ip->s6_addr[FIRST_OF_IPV4];
     const bool is_ipv4 = IN6_IS_ADDR_V4MAPPED(ip);
 
     if (IN6_IS_ADDR_UNSPECIFIED(ip) || (is_ipv4 && memcmp(ipv4, zeros, sizeof zeros) == 0)) {
         return EVERY_ADDRESS;
     }
-    if (IN6_IS_ADDR_MULTICAST(ip) || (is_ipv4 && ipv4[0] >= FIRST_GROUP_NET)) {
+    if (IN6_IS_ADDR_MULTICAST(ip) ||
+        (is_ipv4 && is_ipv4_group(ipv4[0], memcmp(ipv4, broadcast, sizeof broadcast) == 0))) {
         return GROUP_ADDRESS;
     }
     return NULL;
+}
+
+/* The text is a NAME_OF_NUMBERS. */
+static bool has_leading_zero(qvt_slice text)
+{
+    for (size_t i = 0; i + 1 < text.len; i++) {
+        const bool begins_number = i == 0 || text.data[i - 1] == '.';
+        if (begins_number && text.data[i] == '0' && text.data[i + 1] != '.') {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The address is a NAME_OF_NUMBERS, perhaps with a dot at its end. Resolvers read short forms such as 127.1 too. One
@@ -230,10 +250,14 @@ static const char *find_ipv4_fault(qvt_slice address)
     if (count > 4 || largest > UINT8_MAX) {
         return "is not a valid IPv4 address: it has four numbers, which are at most 255";
     }
-    if (count < 4 && text.len < address.len) {
-        return MISSING_PART;
+    if (text.len < address.len) {
+        return count < 4 ? MISSING_PART
+                         : "ends with a dot, so callers would take it for a host name: leave the dot out";
     }
-    return first >= FIRST_GROUP_NET ? GROUP_ADDRESS : NULL;
+    if (has_leading_zero(text)) {
+        return "has a number with a leading zero, which callers would read as octal: leave such zeros out";
+    }
+    return is_ipv4_group(first, qvt_slice_equal(text, qvt_slice_text("255.255.255.255"))) ? GROUP_ADDRESS : NULL;
 }
 
 static bool is_ip_address(qvt_slice text)

@@ -123,6 +123,44 @@ qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error)
     return QVT_OK;
 }
 
+static qvt_status validate_length(qvt_slice text, size_t max, const char *field, qvt_error *error)
+{
+    if (text.len <= max) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, field, "\"%s\": %zu bytes, at most %zu are allowed", UTF8_SHORT(text), text.len, max);
+}
+
+qvt_status validate_place(qvt_slice name, const char *field, qvt_error *error)
+{
+    QVT_TRY(validate_length(name, PLACE_NAME_MAX, field, error));
+    return validate_bare(name, field, error);
+}
+
+qvt_status validate_description(qvt_slice text, const char *field, qvt_error *error)
+{
+    return validate_length(text, DESCRIPTION_MAX, field, error);
+}
+
+static void format_type_path(char path[QVT_ERROR_FIELD_MAX], const char *map, const char *actor_type, const char *field)
+{
+    char type[64];
+    utf8_show(qvt_slice_text(actor_type), UTF8_ONE_LINE, type, sizeof type);
+    utf8_format(path, QVT_ERROR_FIELD_MAX, "%s[%s].%s", map, type, field);
+}
+
+qvt_status validate_type_description(const char *actor_type, qvt_slice text, const char *map, const char *field,
+                                     qvt_error *error)
+{
+    if (text.len <= DESCRIPTION_MAX) {
+        return QVT_OK;
+    }
+
+    char path[QVT_ERROR_FIELD_MAX];
+    format_type_path(path, map, actor_type, field);
+    return validate_description(text, path, error);
+}
+
 bool validate_doubts_service(qvt_slice service, qvt_error *doubt)
 {
     if (validate_bare(service, "service", NULL) == QVT_OK) {
@@ -247,9 +285,8 @@ qvt_status validate_version(const char *text, const char *field, qvt_error *erro
 static qvt_status refuse_version(const char *actor_type, qvt_slice text, const char *why, const char *field,
                                  qvt_error *error)
 {
-    char path[QVT_ERROR_FIELD_MAX], type[64];
-    utf8_show(qvt_slice_text(actor_type), UTF8_ONE_LINE, type, sizeof type);
-    utf8_format(path, sizeof path, "%s[%s].version", field, type);
+    char path[QVT_ERROR_FIELD_MAX];
+    format_type_path(path, field, actor_type, "version");
     if (text.len == 0) {
         return qvt_error_field(error, path, "missing: every actor type needs a version");
     }

@@ -62,6 +62,20 @@ QVT_MUST_CHECK qvt_status validate_ends(qvt_slice text, const char *field, qvt_e
 /* As validate_ends, and the name must not be in quotes. Docker keeps the quotes of ID="a" in an env file. */
 QVT_MUST_CHECK qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error);
 
+/* The limits of the other names that a silo registers. Every find carries the silo's region and zone. A description is
+ * a shard group, the name of an assembly, or a build id that tells no builds of a service apart. */
+enum { PLACE_NAME_MAX = 256, DESCRIPTION_MAX = 4096 };
+
+/* A region or a zone has at most PLACE_NAME_MAX bytes, and is bare (validate_bare). It may be empty. */
+QVT_MUST_CHECK qvt_status validate_place(qvt_slice name, const char *field, qvt_error *error);
+
+/* At most DESCRIPTION_MAX bytes. */
+QVT_MUST_CHECK qvt_status validate_description(qvt_slice text, const char *field, qvt_error *error);
+
+/* The same for a field of the actor type's entry in a map; the path is then map[actor type].field. */
+QVT_MUST_CHECK qvt_status validate_type_description(const char *actor_type, qvt_slice text, const char *map,
+                                                    const char *field, qvt_error *error);
+
 /* A list has at most max entries; `things` names them, such as "steps". */
 QVT_MUST_CHECK qvt_status validate_count(size_t count, uint32_t max, const char *things, const char *field,
                                          qvt_error *error);

@@ -40,9 +40,16 @@ QVT_MUST_CHECK qvt_status policy_check(const policy_message *policy, qvt_error *
 struct draft;
 struct silo_view;
 
-/* Whether the silo may register with its id, region and zone. silo: its record; NULL: it has none. */
+/* Whether the silo may register with its id, region, zone, shard group and build id. silo: its record; NULL: it has none. */
 QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const silo_info_message *asked,
                                             const struct silo_view *silo);
+
+/* As validate_address, unless the silo lives at that address already. */
+QVT_MUST_CHECK qvt_status draft_check_address(const struct draft *draft, qvt_slice silo_id, qvt_slice address);
+
+/* Checks the assembly name and the build id of each type. The versions have passed validate_versions. */
+QVT_MUST_CHECK qvt_status draft_check_descriptions(const struct draft *draft, const struct map *versions,
+                                                   const struct silo_view *silo, const char *field);
 
 /* As validate_new_type, if no silo and no policy has the actor type. */
 QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);

@@ -265,7 +265,7 @@ static qvt_status read_mask(const update_silo_request *request, unsigned *fields
     return QVT_OK;
 }
 
-static qvt_status validate_values(const struct silo_patch *patch, const struct draft *draft)
+static qvt_status validate_values(qvt_slice silo_id, const struct silo_patch *patch, const struct draft *draft)
 {
     if ((patch->fields & SILO_PATCH_STATUS) != 0) {
         QVT_TRY(validate_status((int)patch->status, false, "silo.status", draft->error));
@@ -275,7 +275,7 @@ static qvt_status validate_values(const struct silo_patch *patch, const struct d
     }
 
     if ((patch->fields & SILO_PATCH_ADDRESS) != 0) {
-        QVT_TRY(validate_address(patch->address, "silo.address", draft->error));
+        QVT_TRY(draft_check_address(draft, silo_id, patch->address));
     }
     if ((patch->fields & SILO_PATCH_PORT) != 0) {
         QVT_TRY(validate_port(patch->port, "silo.port", draft->error));
@@ -481,7 +481,7 @@ static qvt_status apply_update(struct draft *draft, const update_silo_request *r
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
 
     QVT_TRY(check_silo_id(request, draft->error));
-    QVT_TRY(validate_values(patch, draft));
+    QVT_TRY(validate_values(silo_id, patch, draft));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
@@ -578,6 +578,7 @@ static qvt_status replace_versions(struct draft *draft, const register_silo_vers
     }
     QVT_TRY(validate_versions(versions, &draft->batch->mirror->limits, "actor_type_versions", draft->error));
     QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
+    QVT_TRY(draft_check_descriptions(draft, versions, silo, "actor_type_versions"));
 
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {

@@ -99,6 +99,10 @@ static qvt_status check_versions(const qvt_silo_info *silo, const char *field, q
         const qvt_actor_version *version = &silo->versions[i];
         QVT_TRY(validate_type_version(version->actor_type, qvt_slice_text(version->version), field, error));
         QVT_TRY(validate_new_type(qvt_slice_text(version->actor_type), local_limits.type_bytes, field, error));
+        QVT_TRY(validate_type_description(version->actor_type, qvt_slice_text(version->assembly_name), field,
+                                          "assembly_name", error));
+        QVT_TRY(validate_type_description(version->actor_type, qvt_slice_text(version->build_id), field, "build_id",
+                                          error));
     }
     return QVT_OK;
 }
@@ -107,8 +111,10 @@ static qvt_status check_registration(const qvt_silo_info *silo, size_t bytes, qv
 {
     QVT_TRY(validate_silo_id(qvt_slice_text(silo->silo_id), "silo.silo_id", error));
     QVT_TRY(validate_bare(qvt_slice_text(silo->silo_id), "silo.silo_id", error));
-    QVT_TRY(validate_bare(qvt_slice_text(silo->region_id), "silo.region_id", error));
-    QVT_TRY(validate_bare(qvt_slice_text(silo->zone_id), "silo.zone_id", error));
+    QVT_TRY(validate_place(qvt_slice_text(silo->region_id), "silo.region_id", error));
+    QVT_TRY(validate_place(qvt_slice_text(silo->zone_id), "silo.zone_id", error));
+    QVT_TRY(validate_description(qvt_slice_text(silo->shard_group_id), "silo.shard_group_id", error));
+    QVT_TRY(validate_description(qvt_slice_text(silo->build_id), "silo.build_id", error));
     if (silo->service[0] != '\0') {
         QVT_TRY(validate_service(qvt_slice_text(silo->service), "silo.service", error));
         QVT_TRY(validate_build_id(qvt_slice_text(silo->build_id), "silo.build_id", error));

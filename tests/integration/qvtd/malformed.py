@@ -38,6 +38,11 @@ def silo(silo_id="bad", address="10.0.0.1", port=9000, more=b""):
     return text(2, text(1, silo_id) + text(4, address) + number(5, port) + more)
 
 
+def large_type(index, field=2, size=4096):
+    """The content of an entry of actor_type_versions. Field 2 is the assembly name, and field 3 the build id."""
+    return text(1, f"T{index}") + text(2, text(1, "1") + text(field, "b" * size))
+
+
 def version(actor_type, written):
     """An entry of actor_type_versions in SiloInfo."""
     return text(15, text(1, actor_type) + text(2, text(1, written)))
@@ -96,8 +101,14 @@ GRPC = [
     ("a range that is none", "FindCompatibleSilos", text(2, "T") + text(4, ">=1 <<2") + number(7, 6), "INVALID_ARGUMENT", ["range", ">=1 <<2"]),
     # size
     ("5 MiB", "RegisterSilo", silo(more=text(16, "x" * (5 << 20))), "RESOURCE_EXHAUSTED", ["too large", "4194304"]),
-    ("over 1 MiB of registration", "RegisterSilo", silo(more=text(16, "b" * (1 << 20))), "INVALID_ARGUMENT", ["silo", "1048576"]),
-    ("over 1 MiB of versions", "RegisterSiloVersions", text(2, "good") + text(3, text(1, "T") + text(2, text(1, "1") + text(2, "b" * (1 << 20)))), "INVALID_ARGUMENT", ["actor_type_versions", "1048576"]),
+    ("over 1 MiB of registration", "RegisterSilo", silo(more=b"".join(text(15, large_type(i)) for i in range(300))), "INVALID_ARGUMENT", ["silo", "1048576"]),
+    ("over 1 MiB of versions", "RegisterSiloVersions", text(2, "good") + b"".join(text(3, large_type(i)) for i in range(300)), "INVALID_ARGUMENT", ["actor_type_versions", "1048576"]),
+    ("a long region", "RegisterSilo", silo(more=text(11, "r" * 257)), "INVALID_ARGUMENT", ["silo.region_id", "256"]),
+    ("a long zone", "RegisterSilo", silo(more=text(12, "z" * 257)), "INVALID_ARGUMENT", ["silo.zone_id", "256"]),
+    ("a long shard group", "RegisterSilo", silo(more=text(13, "s" * 4097)), "INVALID_ARGUMENT", ["silo.shard_group_id", "4096"]),
+    ("a long build id", "RegisterSilo", silo(more=text(16, "b" * 4097)), "INVALID_ARGUMENT", ["silo.build_id", "4096"]),
+    ("a long assembly name", "RegisterSilo", silo(more=text(15, large_type(0, size=4097))), "INVALID_ARGUMENT", ["[T0].assembly_name", "4096"]),
+    ("a long build id of a type", "RegisterSiloVersions", text(2, "good") + text(3, large_type(0, field=3, size=4097)), "INVALID_ARGUMENT", ["[T0].build_id", "4096"]),
     ("10 000 nested levels", "GetSilo", nested(99, 10000), "INVALID_ARGUMENT", ["64"]),
     ("a bomb of 4 MiB of empty map entries", "RegisterSilo", text(2, text(15, b"") * 2090000), "RESOURCE_EXHAUSTED", ["RegisterSiloRequest", "16777216"]),
     ("a bomb of 4 MiB of empty messages", "Heartbeat", text(2, "good") + text(6, b"") * 2090000, "RESOURCE_EXHAUSTED", ["HeartbeatRequest", "16777216"]),

@@ -438,6 +438,57 @@ static void names_that_an_earlier_version_accepted_stay_valid(void)
     scene_deinit(&scene);
 }
 
+/* Such a record may have been stored by 0.10.0. */
+static void load_living_at(struct scene *scene, const char *address, const char *zone_id)
+{
+    const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = 1, .token = 1};
+    struct buf value = BUF_INIT;
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text("old")), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_INCARNATION, 1), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ADDRESS, qvt_slice_text(address)), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, SILO_STATUS_ACTIVE), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_SCHEDULING, SCHEDULING_SCHEDULABLE), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ZONE_ID, qvt_slice_text(zone_id)), QVT_OK);
+
+    struct image *image = NULL;
+    const struct image_origin origin = {1, scene->now_us};
+    EXPECT_EQUAL_FATAL(
+        image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("old"), buf_slice(&value), origin),
+        QVT_OK);
+    EXPECT_EQUAL(mirror_load_record(scene->mirror, image), QVT_OK);
+    EXPECT_EQUAL(mirror_load_end(scene->mirror, &head), QVT_OK);
+    image_unref(image);
+    buf_deinit(&value);
+}
+
+static void a_stored_silo_with_a_padded_address_and_a_long_zone_can_go_on_and_leave(void)
+{
+    char zone_id[1000] = "";
+    memset(zone_id, 'z', sizeof zone_id - 1);
+    struct scene scene;
+    scene_init(&scene);
+    load_living_at(&scene, "10.0.0.005", zone_id);
+
+    struct given_silo given;
+    given_silo(&given, "old");
+    given.silo.address = text("10.0.0.005");
+    given.silo.zone_id = zone_id;
+    struct command command = command_register(&given);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
+
+    given.silo.zone_id = zone_id + 1;
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(scene.error.field, "silo.zone_id");
+
+    EXPECT_EQUAL(scene_update(&scene, "old", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "old"), QVT_OK);
+
+    given.silo.zone_id = zone_id;
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(scene.error.field, "silo.address");
+    scene_deinit(&scene);
+}
+
 static void a_silo_that_registers_again_keeps_its_names_without_a_record(void)
 {
     struct scene scene;
@@ -482,5 +533,6 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
 SUITE_MAIN("server/mirror/walk", SUITE_CASE(random_commands_keep_the_mirror_consistent),
            SUITE_CASE(a_loaded_mirror_equals_its_original),
            SUITE_CASE(names_that_an_earlier_version_accepted_stay_valid),
+           SUITE_CASE(a_stored_silo_with_a_padded_address_and_a_long_zone_can_go_on_and_leave),
            SUITE_CASE(a_silo_that_registers_again_keeps_its_names_without_a_record),
            SUITE_CASE(of_many_dead_silos_the_first_to_die_is_purged_first))
