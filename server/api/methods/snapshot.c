@@ -8,11 +8,14 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
+#include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/silo.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "qvt/rpc/server.h"
 #include "rules/message_size.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
@@ -263,16 +266,39 @@ struct snapshot {
     struct buf others; /* the records that come behind the silos */
 };
 
+/* The request of a restore adds the cluster's name, `who` and `why` to the snapshot. */
+enum { RESTORE_OVERHEAD_BYTES = 4096, MIB = 1 << 20 };
+
+/* The tracker that restores the snapshot may have this one's settings, or the default ones. */
+static void warn_of_size(struct read *read, size_t bytes)
+{
+    const qvt_rpc_server_options defaults = QVT_RPC_SERVER_OPTIONS_INIT;
+    const size_t needed = min_size(bytes + RESTORE_OVERHEAD_BYTES, MESSAGE_BYTES_MAX);
+    if (needed <= min_size(read->api->options.message_bytes_max, defaults.max_message_bytes)) {
+        return;
+    }
+
+    char warning[160];
+    (void)utf8_format(
+        warning, sizeof warning,
+        "the snapshot is large, so the tracker that restores it needs at least --max-message-bytes=%zuMiB",
+        (needed + MIB - 1) / MIB);
+    encode_text(&read->encoder, GET_SNAPSHOT_RESPONSE_FIELD_WARNING, warning);
+}
+
 /* A backup must not fail for --max-message-bytes, because an operator can raise that flag for the restore. But no
  * tracker restores more than its highest value. */
-static qvt_status check_size(const struct read *read, qvt_error *error)
+static qvt_status check_size(struct read *read, qvt_error *error)
 {
     const size_t bytes = read->encoder.out->len;
-    if (bytes <= MESSAGE_BYTES_MAX) {
-        return QVT_OK;
+    if (bytes > MESSAGE_BYTES_MAX) {
+        return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "SNAPSHOT_TOO_LARGE",
+                             "the snapshot has %zu bytes, and no tracker restores more than %u", bytes,
+                             MESSAGE_BYTES_MAX);
     }
-    return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "SNAPSHOT_TOO_LARGE",
-                         "the snapshot has %zu bytes, and no tracker restores more than %u", bytes, MESSAGE_BYTES_MAX);
+
+    warn_of_size(read, bytes);
+    return QVT_OK;
 }
 
 static qvt_status begin_encoding(struct snapshot *snapshot, const struct mirror *mirror)

@@ -198,6 +198,13 @@ class Moves(SnapshotTestCase):
         self.ctl_ok(second, "snapshot", "restore", self.file, "--timeout", "1m")
         self.assertEqual(54000, tracker.clusters(second)["default"]["policies"])
 
+    def test_a_tracker_with_a_lower_limit_warns_of_a_snapshot_that_it_cannot_restore(self):
+        server = self.serve("--max-message-bytes=64KiB")
+        for part in "abc":
+            self.assertNotIn("warning", server.curl("GET", "/v1/snapshot").json)
+            self.add_policies(server, (f"{part}{number:0>100}" for number in range(200)), {"mode": "COMPATIBILITY_MODE_MINOR"})
+        self.assertIn("--max-message-bytes=1MiB", server.curl("GET", "/v1/snapshot").json["warning"])
+
     def test_the_save_of_a_larger_snapshot_names_the_flag_that_restores_it(self):
         policy = {"mode": "COMPATIBILITY_MODE_RANGE", "range": " || ".join(f"^{major}.1.0" for major in range(1000000, 1000015))}
         first = self.serve()

@@ -685,6 +685,7 @@ static const struct json_field quark_version_v1_get_snapshot_response_fields[] =
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"snapshot", ",\"snapshot\":", &quark_version_v1_snapshot_json_type, NULL},
+    {"warning", ",\"warning\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_snapshot_response_json_type = {
     &quark__version__v1__get_snapshot_response__descriptor, quark_version_v1_get_snapshot_response_fields, false, NULL, NULL};
