@@ -56,7 +56,8 @@ class Traffic(harness.TestCase):
         self.assertEqual(2, len(names))
         self.assertCountEqual(names, [series["version"] for series in self.ok("GET", "/v1/actor-types/Cart/traffic")["series"]])
 
-        lines = [line for line in self.server.curl("GET", "/metrics").body.splitlines() if line.startswith("qvt_actor_calls_total")]
+        page = self.server.curl("GET", "/metrics").body
+        lines = [line for line in page.splitlines() if line.startswith("qvt_actor_calls_total")]
         self.assertEqual(['qvt_actor_calls_total{cluster="default",actor_type="Cart",service="shop",build="latest"} 210'], lines)
 
     def test_a_page_of_metrics_that_takes_many_turns_has_each_line_once(self):

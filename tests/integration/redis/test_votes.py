@@ -54,7 +54,8 @@ class TestVotes(VotesCase):
 
     def test_the_share_of_a_one_way_rollout_stays(self):
         self.begin()
-        self.ask("POST", "/v1/rollouts", {"rollout": {"actorTypes": [{"actorType": "Order"}], "targetVersion": "new", "oneWay": True}})
+        rollout = {"actorTypes": [{"actorType": "Order"}], "targetVersion": "new", "oneWay": True}
+        self.ask("POST", "/v1/rollouts", {"rollout": rollout})
         self.report(both("GET /") + both("GET /gone", 404))
         self.assertTrue(self.until_state("FROZEN")["oneWay"])
         self.assertEqual(256, self.slots_of_new_build())
