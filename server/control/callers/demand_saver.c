@@ -10,6 +10,8 @@
  * success. */
 #include "server/control/callers/demand_saver.h"
 
+#include <stdlib.h>
+
 #include "base/minmax.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/control/callers/demand_part.h"
@@ -220,4 +222,44 @@ int64_t demand_saver_deadline_us(const struct demand *demand)
         return earlier_of(saver->read_us, saver->write_us);
     }
     return saver->read_us;
+}
+
+/* ---- waiting for the first read ---- */
+
+struct gathering {
+    exchange_on_done on_done;
+    void *data;
+};
+
+static void on_gathered(void *data, qvt_status status, const struct store_value *parts, size_t count)
+{
+    const struct gathering gathering = *(struct gathering *)data;
+    (void)status;
+    (void)parts;
+    (void)count;
+
+    free(data);
+    gathering.on_done(gathering.data, QVT_OK);
+}
+
+void demand_saver_gather(struct demand *demand, exchange_on_done on_done, void *data)
+{
+    const bool lacks_saved_callers = !is_shared(demand) && !demand->saver.has_read;
+    if (lacks_saved_callers) {
+        demand_saver_turn(demand, store_monotonic_us(demand->context.store));
+    }
+    if (!lacks_saved_callers || !demand->saver.is_waiting) {
+        exchange_ask(&demand->exchange, on_done, data);
+        return;
+    }
+
+    struct gathering *gathering = malloc(sizeof *gathering);
+    if (gathering == NULL) {
+        on_done(data, QVT_NO_MEMORY);
+        return;
+    }
+
+    /* The store answers in order, so this read ends after the one that restores the callers. */
+    *gathering = (struct gathering){on_done, data};
+    replica_read_saved(demand->context.replica, on_gathered, gathering);
 }

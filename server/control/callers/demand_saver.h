@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/log.h"
+#include "server/control/exchange.h"
 
 struct demand;
 struct demand_caller;
@@ -41,6 +42,10 @@ void demand_saver_notice(struct demand *demand, const struct demand_caller *call
 void demand_saver_start_over(struct demand_saver *saver);
 
 void demand_saver_turn(struct demand *demand, int64_t now_us);
+
+/* Completes the demand for a decision. A tracker that has just started first reads the callers that it saved before,
+ * and a tracker on a shared store asks the others. The callback runs as that of exchange_ask. */
+void demand_saver_gather(struct demand *demand, exchange_on_done on_done, void *data);
 
 /* When demand_saver_turn has something to do; INT64_MAX: never. */
 int64_t demand_saver_deadline_us(const struct demand *demand);

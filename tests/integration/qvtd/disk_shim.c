@@ -1,5 +1,5 @@
 /* A library for LD_PRELOAD that makes the disk slow, or lets it hang. While the file that DISK_SLOW names exists, each
- * sync takes 3 s. While the file that DISK_HANGS names exists, no sync returns. */
+ * sync takes 3 s, and each read 50 ms. While the file that DISK_HANGS names exists, no sync returns. */
 #define _GNU_SOURCE /* syscall */
 #include <stdbool.h>
 #include <stdlib.h>
@@ -21,6 +21,14 @@ static int sync_late(long system_call, int fd)
         (void)usleep(50000);
     }
     return (int)syscall(system_call, fd);
+}
+
+ssize_t pread64(int fd, void *buffer, size_t size, off64_t offset)
+{
+    if (is_switched_on("DISK_SLOW")) {
+        (void)usleep(50000);
+    }
+    return syscall(SYS_pread64, fd, buffer, size, offset);
 }
 
 int fsync(int fd)

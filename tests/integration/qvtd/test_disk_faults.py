@@ -129,6 +129,16 @@ class Hangs(DiskCase):
         self.assertRegex(self.ctl("policy", "list"), r"(?s)After.*Before")
         self.assertIn("cart-1", self.ctl("find", "Cart"))
 
+    def test_the_first_stop_check_after_a_restart_waits_for_the_saved_callers(self):
+        self.ctl("silo", "register", "gpu-1", "--address", "gpu:1", "--type", "Cart=1.0.0", "--label", "gpu=a100")
+        self.ctl("find", "Cart", "--label", "gpu", "--caller", "trainer")
+        self.server.stop()
+
+        self.slow.touch()
+        self.server.start()
+        check = self.server.curl("POST", "/v1/stop-check", {"siloIds": ["gpu-1"]}).json
+        self.assertEqual("STOP_RESULT_BLOCKED", check["result"])
+
     def test_slow_syncs_without_a_pause_are_no_hang(self):
         self.slow.touch()
         for number in range(5):
