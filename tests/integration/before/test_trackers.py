@@ -2,6 +2,7 @@
 """Trackers of the last release beside today's: on one Redis, and one after the other on one store."""
 
 import contextlib
+import json
 import sqlite3
 import threading
 import time
@@ -199,7 +200,9 @@ class Votes(Case, VotesCase):
 
     def change_tracker_after_a_question(self, store, writer, reader):
         def shown():
-            return self.ask("GET", "/v1/actor-types/Order/rollout")["rollout"], self.ask("GET", "/v1/audit")["entries"]
+            """0.10.0 does not know the field `withholdsShare`."""
+            records = self.ask("GET", "/v1/actor-types/Order/rollout")["rollout"], self.ask("GET", "/v1/audit")["entries"]
+            return json.dumps(records).replace(', "withholdsShare": true', "")
 
         self.server = self.run_tracker(writer, store)
         self.open_rollout(tolerate={"endpoints": ["/export"]})

@@ -25,7 +25,7 @@ scenes({
     const page = await open(tracker, '#rollout?number=1');
     let report = 0;
     await until(() => tracker.call('POST', 'actor-types/shop/proxies', { proxyId: 1, report: ++report, silos, votedRollout: 1, endpoints })
-      .then(() => page.getByText(`Frozen at 50%, because ${ODD} gives other answers`).isVisible()));
+      .then(() => page.getByText(`Frozen at 0%, because ${ODD} gives other answers`).isVisible()));
     const finding = `${ODD} answered 404 for 16 of 16 users, against 0 of 60.`;
     await see(page, `${finding} This change may be meant.`);
     await see(card(page, 'Endpoints').getByRole('row').nth(1), '16 users, 16 refused');

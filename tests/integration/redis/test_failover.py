@@ -96,7 +96,7 @@ class TestFailover(redis_harness.TestCase):
         self.assertIn("ROLLED_BACK", self.attempt("rollout list").stdout)
         self.cut(1)
         self.assertLessEqual({"age", "rollouts"}, set(self.ask("rollout list")))
-        self.assertRegex(self.attempt("silo cordon s1").stderr, "UNAVAILABLE.*request_id=qvtctl-")
+        self.assertRegex(self.attempt("silo cordon s1 --yes").stderr, "UNAVAILABLE.*request_id=qvtctl-")
 
     def test_watch_begins_at_the_second_tracker_if_the_first_is_silent(self):
         self.freeze(self.one)

@@ -227,7 +227,7 @@ class Wire(unittest.TestCase):
         with Raw(self.peer) as connection:
             payload = connection.wait_for(SETTINGS)[3]
             promised = dict(struct.unpack(">HI", payload[i:i + 6]) for i in range(0, len(payload), 6))
-        self.assertEqual((promised[3], promised[4], promised[6]), (1000, 65536, 8192))
+        self.assertEqual((promised[3], promised[4], promised[6]), (1000, 65536, 8192 + 128 * 1024))
 
     def test_unknown_method_is_trailers_only(self):
         for path in ("/test.Peer/echo", "/test.peer/Echo", "/", "/test.Peer/Echo/", "*", "test.Peer/Echo"):

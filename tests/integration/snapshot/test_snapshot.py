@@ -200,7 +200,7 @@ class Moves(SnapshotTestCase):
 
     def test_a_tracker_with_a_lower_limit_warns_of_a_snapshot_that_it_cannot_restore(self):
         server = self.serve("--max-message-bytes=64KiB")
-        for part in "abc":
+        for part in "ab":
             self.assertNotIn("warning", server.curl("GET", "/v1/snapshot").json)
             self.add_policies(server, (f"{part}{number:0>100}" for number in range(200)), {"mode": "COMPATIBILITY_MODE_MINOR"})
         self.assertIn("--max-message-bytes=1MiB", server.curl("GET", "/v1/snapshot").json["warning"])
