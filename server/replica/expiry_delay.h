@@ -84,7 +84,7 @@ bool replica_has_delay_exceptions(const struct replica *replica);
 bool replica_expires_despite_delay(const struct replica *replica, const struct live_silo *live,
                                    enum lapse_verdict verdict);
 
-/* Call it when no lease is lapsed. The silos that the wait has spared stay spared. */
+/* Forgets that a wait has begun or is ending. The silos that it has spared stay spared. */
 void replica_end_wait(struct replica *replica);
 
 /* An expired silo counts as lapsed until its id registers again. */

@@ -43,8 +43,8 @@ void demand_saver_start_over(struct demand_saver *saver);
 
 void demand_saver_turn(struct demand *demand, int64_t now_us);
 
-/* Completes the demand for a decision. A tracker that has just started first reads the callers that it saved before,
- * and a tracker on a shared store asks the others. The callback runs as that of exchange_ask. */
+/* Collects the callers that this tracker may not know yet. With SQLite, it waits until the saved callers are read. With
+ * a shared store, it asks the other trackers. The callback runs exactly once, and may run before this returns. */
 void demand_saver_gather(struct demand *demand, exchange_on_done on_done, void *data);
 
 /* When demand_saver_turn has something to do; INT64_MAX: never. */
