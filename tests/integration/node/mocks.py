@@ -1,5 +1,6 @@
 """Trackers and silos that give the example callers prepared answers."""
 
+import asyncio
 import collections
 import contextlib
 import http.server
@@ -14,18 +15,26 @@ Request = collections.namedtuple("Request", "method path headers body came_at")
 
 
 def mock_silo(silo_id, status=200, missing_bytes=0):
-    """Returns the port of a server that gives each call the same answer."""
-    def serve():
-        while True:
-            with contextlib.suppress(ConnectionError), listener.accept()[0] as connection:
-                connection.recv(4096)  # Node.js drops a connection whose answer comes before the request
-                connection.sendall(answer.encode())
-                while connection.recv(4096):
-                    pass
+    """Returns the port of a server that gives each call the same answer.
+
+    Refused calls come again every 50 ms, so hundreds of connections may be open. None of them may wait for another."""
+    class Connection(asyncio.Protocol):
+        def connection_made(self, transport):
+            self.transport = transport
+            self.has_answered = False
+
+        def data_received(self, _data):
+            if not self.has_answered:  # Node.js drops a connection whose answer comes before the request
+                self.transport.write(answer.encode())
+            self.has_answered = True
+
+    async def serve():
+        server = await asyncio.get_running_loop().create_server(Connection, sock=listener, backlog=1024)
+        await server.serve_forever()
 
     answer = f"HTTP/1.1 {status} -\r\nContent-Length: {len(silo_id) + missing_bytes}\r\n\r\n{silo_id}"
     listener = socket.create_server(("127.0.0.1", 0), backlog=1024)
-    threading.Thread(target=serve, daemon=True).start()
+    threading.Thread(target=lambda: asyncio.run(serve()), daemon=True).start()
     return listener.getsockname()[1]
 
 
