@@ -26,6 +26,8 @@ typedef Quark__Version__V1__Comparison comparison_message;
 typedef Quark__Version__V1__Crash crash_message;
 typedef Quark__Version__V1__Crashes crashes_message;
 typedef Quark__Version__V1__StepState step_state_message;
+typedef Quark__Version__V1__LabelCount label_count_message;
+typedef Quark__Version__V1__LabelCounts label_counts_message;
 typedef Quark__Version__V1__Rollout rollout_message;
 typedef Quark__Version__V1__Drain drain_message;
 

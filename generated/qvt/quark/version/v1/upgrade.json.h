@@ -30,6 +30,8 @@ extern const struct json_message_type quark_version_v1_comparison_json_type;
 extern const struct json_message_type quark_version_v1_crash_json_type;
 extern const struct json_message_type quark_version_v1_crashes_json_type;
 extern const struct json_message_type quark_version_v1_step_state_json_type;
+extern const struct json_message_type quark_version_v1_label_count_json_type;
+extern const struct json_message_type quark_version_v1_label_counts_json_type;
 extern const struct json_message_type quark_version_v1_rollout_json_type;
 extern const struct json_message_type quark_version_v1_drain_json_type;
 
