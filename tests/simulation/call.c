@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/api/handlers.h"
 #include "tests/simulation/upgrade_request.h"
 #include "tests/simulation/world.h"
@@ -62,6 +64,7 @@ struct call {
     char build_id[16];
     char counted_type[2];
     silo_info_message silo;
+    struct label_entries labels;
     policy_message policy;
     call_count_message count;
     call_count_message *counts[1];
@@ -78,6 +81,13 @@ struct call {
 bool call_is_write(const struct call_args *args)
 {
     return args->kind < CALL_GET_SILO && args->kind != CALL_HEARTBEAT;
+}
+
+qvt_slice found_silo_id(qvt_slice found)
+{
+    struct wire_field id = {.number = 0};
+    while (id.number != COMPATIBLE_SILO_FIELD_SILO_ID && wire_next(&found, &id)) {}
+    return id.bytes;
 }
 
 void format_version(char out[16], unsigned minor)
@@ -184,6 +194,8 @@ static void fill_register(struct call *call)
     call->silo.address = address;
     call->silo.port = call->args.port;
     call->silo.lease_ttl = &call->lease;
+    call->silo.zone_id = call->args.zone;
+    labels_fill_silo(&call->silo, &call->labels, call->args.labels);
     call->held.incarnation = call->args.held;
     call->held.store_id = call->args.held_store_id;
 
@@ -211,6 +223,7 @@ static void fill_silo_write(struct call *call)
         quark__version__v1__update_silo_request__init(request);
         call->silo.port = call->args.port;
         call->silo.scheduling = (Quark__Version__V1__Scheduling)call->args.scheduling;
+        labels_fill_silo(&call->silo, &call->labels, call->args.labels);
         request->silo_id = call->args.key;
         request->silo = &call->silo;
         request->incarnation = call->args.incarnation;
@@ -403,10 +416,23 @@ static void copy_claim(struct reply *reply, const build_claim_message *claim)
     }
 }
 
+/* Returns the length of the fields with which each response begins. Decoding the rest of routes would take long. */
+static size_t measure_common_fields(qvt_slice answer)
+{
+    qvt_slice rest = answer;
+    struct wire_field field;
+    size_t len = 0;
+    while (wire_next(&rest, &field) && field.number <= GET_ROUTES_RESPONSE_FIELD_AGE) {
+        len = answer.len - rest.len;
+    }
+    return len;
+}
+
 /* Responses use the same field numbers for the same content, so four message types can decode all of them. */
 static void read_answer(const struct call *call, struct reply *reply)
 {
-    size_t len = call->answer.len;
+    size_t len =
+        call->args.kind == CALL_GET_ROUTES ? measure_common_fields(buf_slice(&call->answer)) : call->answer.len;
     const uint8_t *data = call->answer.data;
     if (call->args.kind == CALL_HEARTBEAT) {
         heartbeat_response *answer = quark__version__v1__heartbeat_response__unpack(NULL, len, data);

@@ -34,6 +34,7 @@ enum call_kind {
     CALL_GET_SILO,
     CALL_GET_POLICY,
     CALL_FIND,
+    CALL_GET_ROUTES,
     CALL_CHECK_STOP,
     CALL_LIST_VERSIONS,
     CALL_LIST_SERVICES,
@@ -77,6 +78,10 @@ struct call_args {
     int scheduling;  /* The Scheduling value that an update sets, or 0 to leave it. */
     uint64_t report; /* The sequence number of the report in `calls`, or 0 if the heartbeat has no report. */
     struct actor_calls calls;
+
+    /* A silo has these labels and this zone, or a caller asks for them. */
+    unsigned labels; /* A bit mask of labels.h. */
+    char zone[8];
 
     /* The next members are for homes. CALL_MOVE_ACTOR moves actor_id to the silo in `key`. If `key` is empty, it
      * cancels the move. */
@@ -137,6 +142,9 @@ bool call_has_caller_gone(const qvt_rpc_unary *unary);
 
 /* Returns whether the method writes records. A heartbeat does not count as a write. */
 bool call_is_write(const struct call_args *args);
+
+/* Returns the id in an encoded CompatibleSilo. */
+qvt_slice found_silo_id(qvt_slice found);
 
 /* Writes the version "1.MINOR.0" to `out`. */
 void format_version(char out[16], unsigned minor);

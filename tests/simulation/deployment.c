@@ -55,6 +55,12 @@ bool pod_is_running(const struct pod *pod)
     return pod->exists && !pod->is_deleted && pod->silo.state != SILO_DOWN;
 }
 
+bool pod_takes_calls(const struct pod *pod)
+{
+    return pod_is_running(pod) && pod->silo.incarnation != 0 &&
+           pod->silo.stopped_until_us <= pod->silo.world->timeline.now_us;
+}
+
 unsigned deployment_count_running(const struct deployment *deployment, unsigned minor)
 {
     unsigned count = 0;
@@ -194,6 +200,28 @@ static void supervise_pod(struct deployment *deployment, struct pod *pod)
     }
 }
 
+/* Returns the first place without a pod of these versions, or `replicas` if there is none. */
+static unsigned find_free_place(const struct deployment *deployment, unsigned versions)
+{
+    uint64_t taken = 0;
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        taken |= is_pod_of_versions(pod, versions) ? UINT64_C(1) << pod->place : 0;
+    }
+
+    unsigned place = 0;
+    while (place < deployment->replicas && (taken >> place & 1u) != 0) {
+        place++;
+    }
+    return place;
+}
+
+/* Prefers a place that has no pod at all. */
+static unsigned choose_place(const struct deployment *deployment, unsigned minor)
+{
+    const unsigned empty = find_free_place(deployment, ~0u);
+    return empty < deployment->replicas ? empty : find_free_place(deployment, version_bit(minor));
+}
+
 static void create_pod(struct deployment *deployment, unsigned minor)
 {
     struct pod *pod = deployment->pods;
@@ -202,25 +230,27 @@ static void create_pod(struct deployment *deployment, unsigned minor)
         QVT_ASSERT(pod < deployment->pods + DEPLOYMENT_PODS);
     }
 
-    *pod = (struct pod){.exists = true, .starts_us = INT64_MAX};
-    silo_init_in_pod(&pod->silo, deployment->world, ++deployment->created, minor, deployment->ttl_ms);
+    const unsigned place = deployment->keeps_order ? choose_place(deployment, minor) : 0;
+    *pod = (struct pod){.number = ++deployment->created, .place = place, .exists = true, .starts_us = INT64_MAX};
+    silo_init_in_pod(&pod->silo, deployment->world, pod->number, minor, deployment->ttl_ms);
     pod->silo.service = deployment->service;
     pod->silo.types = deployment->types;
     world_trace(deployment->world, "pod %s is created with image %u", pod->silo.id, minor);
 }
 
-/* Deletes one pod of these versions, and prefers a pod that is not ready. */
+/* Deletes one pod of these versions, and prefers a pod that is not ready. Otherwise it takes the lowest place. */
 static void delete_pod(struct deployment *deployment, unsigned versions)
 {
     struct pod *chosen = NULL;
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        if (is_pod_of_versions(pod, versions) && (chosen == NULL || !pod->is_ready)) {
+        if (is_pod_of_versions(pod, versions) &&
+            (chosen == NULL || !pod->is_ready || (chosen->is_ready && pod->place < chosen->place))) {
             chosen = pod;
         }
     }
 
     QVT_ASSERT(chosen != NULL);
-    if (deployment->world->has_version_callers && !deployment->keeps_other_images &&
+    if (deployment->world->has_needs && !deployment->keeps_other_images && deployment->max_unavailable == 0 &&
         count_pods(deployment, version_bit(chosen->silo.minor)).all == 1) {
         need_judge_check_last_pod_deletion(&deployment->world->needs, chosen);
     }

@@ -12,6 +12,8 @@ enum { OLD_MINOR, NEW_MINOR, FIX_MINOR, MINORS };
 
 struct pod {
     struct silo silo;
+    unsigned number; /* The number in the silo's id. */
+    unsigned place;  /* With keeps_order, each image has one pod in each place from 0 to replicas - 1. */
     bool exists;
     bool is_deleted; /* The pod is terminating, and its silo unregisters. */
     bool is_ready;
@@ -44,6 +46,9 @@ struct deployment {
     /* Models plain processes without Kubernetes: old images run until deployment_stop_image ends them. */
     bool keeps_other_images;
 
+    /* The deployment replaces its pods in the order of their places. The number of replicas must not change. */
+    bool keeps_order;
+
     bool is_harmed;    /* Faults may hit the pods. */
     int64_t scaled_us; /* When the autoscaler last acted. */
     int64_t scales_us; /* When the autoscaler acts next, or INT64_MAX if there is no autoscaler. */
@@ -65,6 +70,9 @@ unsigned deployment_count_all_running(const struct deployment *deployment);
 
 /* Returns whether the pod has a process and is not terminating. */
 bool pod_is_running(const struct pod *pod);
+
+/* Returns whether the pod runs, has registered, and is not suspended. */
+bool pod_takes_calls(const struct pod *pod);
 
 /* Picks a random running pod for a fault, a cordon or a drain, and returns its silo. Tells the judges that the pod is
  * harmed, so they accept that trackers count a crash. Returns NULL if no pod runs, or if is_harmed is false. */

@@ -27,7 +27,8 @@ static struct silo *pick_victim_silo(struct world *world)
         return deployment_pick_silo_and_note_harm(&world->release.deployment);
     }
     if (world->has_teams) {
-        return deployment_pick_silo_and_note_harm(&world->teams[dice_roll(&world->fault_dice, TEAMS)].deployment);
+        return deployment_pick_silo_and_note_harm(
+            &world->teams[dice_roll(&world->fault_dice, world->team_count)].deployment);
     }
     return &world->silos[dice_roll(&world->fault_dice, world->silo_count)];
 }

@@ -32,7 +32,7 @@ static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
         replaced, found, rejected, overflows, by_hand, uncompared, claimed, release_drains, cancelled, let_go, excused,
-        left, kept, unreachable, stopped;
+        left, kept, unreachable, stopped, routes, tested, kept_labels;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -58,6 +58,8 @@ static bool parse_flags(struct run_plan *plan, int argc, char **argv)
             plan->story = STORY_SERVICES;
         } else if (strcmp(argv[i], "--callers") == 0) {
             plan->story = STORY_CALLERS;
+        } else if (strcmp(argv[i], "--groups") == 0) {
+            plan->story = STORY_GROUPS;
         } else if (strcmp(argv[i], "--expect-broken") == 0) {
             plan->expects_broken = true;
         } else if (strcmp(argv[i], "--invariant") == 0 && has_value) {
@@ -135,9 +137,16 @@ static void add_caller_totals(const struct world *world)
     }
 }
 
+static void add_group_totals(const struct group_judge *judge)
+{
+    total.routes += judge->routes;
+    total.tested += judge->completed;
+    total.kept_labels += judge->kept_labels;
+}
+
 static void print_broken_rule(const struct run_plan *plan, uint64_t seed, const char *rule, const char *program)
 {
-    static const char *const FLAGS[] = {"", " --homes", " --releases", " --services", " --callers"};
+    static const char *const FLAGS[] = {"", " --homes", " --releases", " --services", " --callers", " --groups"};
     printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, rule, program, seed,
            FLAGS[plan->story]);
     (void)fflush(stdout);
@@ -177,6 +186,12 @@ static void print_totals(const struct run_plan *plan)
         printf("releases ended %" PRIu64 " builds and left a needed one %" PRIu64 " times, %" PRIu64
                " needed builds went by an exception\n",
                total.let_go, total.left, total.excused);
+    } else if (plan->story == STORY_GROUPS) {
+        printf("%" PRIu64 " rollouts started, %" PRIu64 " completed without an advance, %" PRIu64
+               " builds rejected, %" PRIu64 " needed builds left running\n",
+               total.started, total.tested, total.rejected, total.left);
+        printf("%" PRIu64 " routes of two builds checked, %" PRIu64 " registrations kept an operator's label\n",
+               total.routes, total.kept_labels);
     }
 }
 
@@ -197,7 +212,8 @@ int main(int argc, char **argv)
     struct run_plan plan;
     if (!parse_flags(&plan, argc, argv)) {
         fprintf(stderr,
-                "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services | --callers] [--trace]\n",
+                "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services | --callers | --groups] "
+                "[--trace]\n",
                 argv[0]);
         return 2;
     }
@@ -215,6 +231,7 @@ int main(int argc, char **argv)
         add_release_totals(&world);
         add_service_totals(&world);
         add_caller_totals(&world);
+        add_group_totals(&world.groups);
         total.homed_calls += world.homes.calls;
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;

@@ -38,6 +38,7 @@ static const char *name_of_method(enum call_kind kind)
     case CALL_GET_SILO: return "GetSilo";
     case CALL_GET_POLICY: return "GetPolicy";
     case CALL_FIND: return "FindCompatibleSilos";
+    case CALL_GET_ROUTES: return "GetRoutes";
     case CALL_CHECK_STOP: return "CheckStop";
     case CALL_LIST_VERSIONS: return "ListVersions";
     case CALL_LIST_SERVICES: return "ListServices";

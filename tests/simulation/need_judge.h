@@ -6,6 +6,7 @@
 
 #include "server/record/change.h"
 #include "tests/simulation/service_judge.h"
+#include "tests/simulation/labels.h"
 #include "tests/simulation/version_caller.h"
 
 #define NEED_JUDGE_REQUESTS 1024u
@@ -60,7 +61,7 @@ struct need_judge {
     struct world *world;
     struct need_case cases[VERSION_CALLERS];
     struct position position; /* The position of the store at which silo_counts was computed. */
-    struct build_silo_counts silo_counts[TEAMS];
+    struct build_silo_counts silo_counts[TEAMS][LABELS_ASKED_SETS]; /* Of the silos with each set of labels. */
     struct need_service services[TEAMS];
     int64_t lost_us; /* The time of the last loss of data that the judge has processed. */
 

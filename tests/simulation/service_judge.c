@@ -113,7 +113,7 @@ static bool has_good_calls(const rollout_message *rollout)
 static bool lacks_good_comparison(const struct team *team, const rollout_message *rollout, bool follows_good)
 {
     const unsigned current = build_number_of(rollout->from_build->build_id);
-    return team->shows_flaw[current] ||
+    return team->shows_flaw[current] || group_release_fails_tenant(&team->world->group_release, current) ||
            (deployment_count_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
 }
 
@@ -320,13 +320,25 @@ struct service_tally {
     uint32_t allowed; /* The number of slots that the rollout's step allows these builds. */
 };
 
-static void add_to_roster(struct roster *roster, qvt_slice id, uint64_t incarnation, unsigned build)
+static void add_to_roster(struct roster *roster, const struct silo_view *silo, unsigned build)
 {
     struct roster_silo *member = &roster->members[roster->count++];
-    QVT_ASSERT(id.len <= sizeof member->id);
-    *member = (struct roster_silo){.id_len = id.len, .incarnation = incarnation, .build = build};
-    memcpy(member->id, id.data, id.len);
+    QVT_ASSERT(silo->id.len <= sizeof member->id);
+    *member = (struct roster_silo){.id_len = silo->id.len, .incarnation = silo->incarnation, .build = build};
+    memcpy(member->id, silo->id.data, silo->id.len);
+    member->labels = labels_of_silo(silo);
+    member->is_near = qvt_slice_equal(silo->traits.zone_id, qvt_slice_text(GROUP_NEAR_ZONE));
     roster->silos[build]++;
+}
+
+const struct roster_silo *roster_find_silo(const struct roster *roster, qvt_slice id)
+{
+    for (const struct roster_silo *member = roster->members; member < roster->members + roster->count; member++) {
+        if (qvt_slice_equal(qvt_slice_make(member->id, member->id_len), id)) {
+            return member;
+        }
+    }
+    return NULL;
 }
 
 /* Reading the silos is slow, so the judge does that only after a change. */
@@ -347,7 +359,7 @@ const struct roster *service_judge_eligible_silos(struct service_judge *judge, c
         }
         roster->running[build]++;
         if (silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect) {
-            add_to_roster(roster, image_key(node->records[i]), silo->incarnation, build);
+            add_to_roster(roster, silo, build);
         }
     }
     return roster;
@@ -498,14 +510,8 @@ static unsigned build_of_slot(const service_message *service, uint32_t slot)
 /* Returns the build of an encoded CompatibleSilo, or TEAM_BUILDS if the roster lacks that silo. */
 static unsigned build_of_found_silo(const struct roster *roster, qvt_slice found)
 {
-    struct wire_field id = {.number = 0};
-    while (id.number != COMPATIBLE_SILO_FIELD_SILO_ID && wire_next(&found, &id)) {}
-    for (const struct roster_silo *member = roster->members; member < roster->members + roster->count; member++) {
-        if (qvt_slice_equal(qvt_slice_make(member->id, member->id_len), id.bytes)) {
-            return member->build;
-        }
-    }
-    return TEAM_BUILDS;
+    const struct roster_silo *member = roster_find_silo(roster, found_silo_id(found));
+    return member == NULL ? TEAM_BUILDS : member->build;
 }
 
 /* Rule: for each service, a find returns exactly the eligible silos of the build that has the actor's slot. */

@@ -19,6 +19,8 @@ struct roster {
         size_t id_len;
         uint64_t incarnation;
         unsigned build;
+        unsigned labels; /* A bit mask of labels.h. */
+        bool is_near;    /* The silo is in GROUP_NEAR_ZONE. */
     } members[STORE_MODEL_RECORDS];
 };
 
@@ -61,6 +63,9 @@ struct service_judge {
 
 /* Returns the team's eligible silos. The result is valid until the store changes. */
 const struct roster *service_judge_eligible_silos(struct service_judge *judge, const struct team *team);
+
+/* Returns the member with this id, or NULL. */
+const struct roster_silo *roster_find_silo(const struct roster *roster, qvt_slice id);
 
 /* Notes that the pod may look crashed to the trackers. Call it before a fault hits the pod, and before the pod is
  * deleted during faults. */

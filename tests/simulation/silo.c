@@ -65,12 +65,14 @@ static void begin_write(struct silo *silo, enum call_kind kind)
     if (kind == CALL_REGISTER) {
         silo->args.held = silo->incarnation;
         silo->args.claim = silo->claim;
+        silo->args.labels = silo->labels;
+        (void)snprintf(silo->args.zone, sizeof silo->args.zone, "%s", silo->zone == NULL ? "" : silo->zone);
         memcpy(silo->args.held_store_id, silo->store_id, sizeof silo->store_id);
     } else {
         silo->args.incarnation = silo->incarnation;
     }
 
-    silo->args.port = 1000 + (uint32_t)(silo->world->requests % 60000);
+    silo->args.port = silo->port != 0 ? silo->port : 1000 + (uint32_t)(silo->world->requests % 60000);
     world_make_request_id(silo->world, silo->args.request_id);
     silo->writing = true;
     silo->gives_up_us = now(silo) + RETRY_FOR_US;
@@ -331,10 +333,22 @@ void silo_suspend_until(struct silo *silo, int64_t until_us)
     }
 }
 
+static bool can_begin_write(const struct silo *silo)
+{
+    return silo->state == SILO_SERVING && !silo->writing && silo->stopped_until_us <= now(silo);
+}
+
+void silo_register_again(struct silo *silo)
+{
+    if (can_begin_write(silo)) {
+        begin_write(silo, CALL_REGISTER);
+    }
+}
+
 void silo_send_random_write(struct silo *silo)
 {
     struct dice *dice = &silo->world->dice;
-    if (silo->state != SILO_SERVING || silo->writing || silo->stopped_until_us > now(silo)) {
+    if (!can_begin_write(silo)) {
         return;
     }
 

@@ -32,6 +32,9 @@ struct silo {
     /* The remaining members matter only for a silo in a pod. */
     bool is_in_pod;      /* The silo keeps its version, and the deployment restarts it. */
     const char *service; /* The name of the silo's service, or NULL. */
+    unsigned labels;     /* The program registers with these labels, as in call_args.labels. */
+    const char *zone;    /* NULL if the silo has no zone. */
+    uint32_t port;       /* With 0, each write names another port. */
     int64_t started_us;
     struct actor_calls counted;  /* The calls that the silo has served since its last report. */
     struct actor_calls reported; /* The calls in the last report. */
@@ -47,6 +50,10 @@ void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, u
 
 /* Starts a new process, which registers at once. The silo must be down. */
 void silo_start(struct silo *silo);
+
+/* Lets the process register again, with its current labels. Does nothing unless the silo is registered, runs, and has no
+ * write in progress. */
+void silo_register_again(struct silo *silo);
 
 /* Ends the process without unregistering it. Unless the silo is in a pod, it restarts after down_us. */
 void silo_kill(struct silo *silo, int64_t down_us);

@@ -94,7 +94,7 @@ unsigned team_current_build(const service_message *service)
     return build_number_of(service->builds[0]->build_id);
 }
 
-static unsigned target_build_of(const rollout_message *rollout)
+unsigned team_target_build(const rollout_message *rollout)
 {
     return build_number_of(rollout->target_build->build_id);
 }
@@ -131,7 +131,7 @@ static void serve_calls(struct team *team)
 
     for (unsigned i = 0; i < DEPLOYMENT_PODS; i++) {
         struct pod *pod = &deployment->pods[i];
-        if (pod_is_running(pod) && pod->silo.incarnation != 0 && pod->silo.stopped_until_us <= now(team)) {
+        if (pod_takes_calls(pod)) {
             pod_serve_calls(pod, all > 0 ? slots[i] / all : 1.0 / deployment_count_all_running(deployment),
                             team->shows_flaw[pod->silo.minor] ? 0.5 : 0, false);
         }
@@ -186,7 +186,7 @@ static struct call_args args_with_steps(const struct team *team, enum call_kind 
 }
 
 /* A resume carries the rollout's etag. Otherwise a delayed resume could undo a later freeze. */
-static void control_rollout(struct team *team, const rollout_message *rollout, int action)
+void team_control_rollout(struct team *team, const rollout_message *rollout, int action)
 {
     struct call_args args = {.kind = CALL_CONTROL_ROLLOUT, .action = action};
     args.is_careful = action == ACTION(ROLL_BACK) && dice_per_mille(&team->world->dice, 500);
@@ -262,6 +262,11 @@ static void deploy_new_build(struct team *team, uint32_t flawed_step)
     team_deploy(team, build);
 }
 
+void team_deploy_good_build(struct team *team)
+{
+    deploy_new_build(team, TEAM_NEVER);
+}
+
 void team_deploy_bad_build(struct team *team)
 {
     struct dice *dice = &team->world->dice;
@@ -281,7 +286,7 @@ static void deploy_random_build(struct team *team)
     if (roll < 3 && team->builds > 1) {
         team_deploy(team, dice_roll(dice, team->builds));
     } else if (roll < 7) {
-        deploy_new_build(team, TEAM_NEVER);
+        team_deploy_good_build(team);
     } else {
         team_deploy_bad_build(team);
     }
@@ -293,7 +298,7 @@ static void start_rollout_if_missing(struct team *team, const service_message *s
 {
     const unsigned build = team->deployment.minor;
     if (!team->world->faults_are_over || team_build_standing(service, build) != STANDING_UNTRIED ||
-        (rollout != NULL && target_build_of(rollout) == build)) {
+        (rollout != NULL && team_target_build(rollout) == build)) {
         team->waits_us = now(team);
     } else if (now(team) - team->waits_us > 6 * team->world->limits.gone_after_us) {
         team->has_started_by_hand = true;
@@ -309,6 +314,7 @@ static void react_to_release_state(struct team *team, const service_message *ser
     const rollout_message *rollout = team_find_open_rollout(team);
     const enum proto_rollout_state state =
         rollout == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)rollout->state;
+    const bool has_groups = team->world->has_groups;
     start_rollout_if_missing(team, service, rollout);
 
     if (team->call != NULL || !dice_per_mille(dice, 100)) {
@@ -316,17 +322,17 @@ static void react_to_release_state(struct team *team, const service_message *ser
     }
 
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
-        control_rollout(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
+        team_control_rollout(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
     } else if (now(team) - team->stuck_since_us > PATIENCE_US) {
-        control_rollout(team, rollout, ACTION(ROLL_BACK));
+        team_control_rollout(team, rollout, ACTION(ROLL_BACK));
     } else if (team_build_standing(service, team->deployment.minor) == STANDING_REJECTED) {
         team_deploy(team, team_current_build(service));
-        if (dice_per_mille(dice, 500)) {
-            deploy_new_build(team, TEAM_NEVER);
+        if (!has_groups && dice_per_mille(dice, 500)) {
+            team_deploy_good_build(team);
         }
-    } else if (!team->world->faults_are_over && dice_per_mille(dice, 150)) {
-        control_rollout(team, rollout, dice_per_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
-    } else if (!team->world->faults_are_over && dice_per_mille(dice, 250)) {
+    } else if (!team->world->faults_are_over && dice_per_mille(dice, has_groups ? 50 : 150)) {
+        team_control_rollout(team, rollout, dice_per_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
+    } else if (!team->world->faults_are_over && !has_groups && dice_per_mille(dice, 250)) {
         send_random_build_command(team);
     } else if (!team->world->faults_are_over && team->world->has_version_callers && dice_per_mille(dice, 150)) {
         drain_random_silo(team);
@@ -346,7 +352,7 @@ static bool standby_has_service(const struct team *team)
 }
 
 /* The team first sets a policy with short steps. It begins to deploy when the store's standby has the service, so that
- * a fail-over cannot lose the first build. */
+ * a fail-over cannot lose the first build. In a story of --groups, group_release.c decides when to deploy. */
 static void take_next_action(struct team *team)
 {
     const service_message *service = team_find_service(team);
@@ -355,7 +361,7 @@ static void take_next_action(struct team *team)
         send_request(team, args_with_steps(team, CALL_SET_POLICY));
     } else if (team->deploys_us == INT64_MAX) {
         team->deploys_us = team_is_done(team) && standby_has_service(team) ? now(team) : INT64_MAX;
-    } else if (team->deploys_us <= now(team) && !team->world->faults_are_over) {
+    } else if (team->deploys_us <= now(team) && !team->world->faults_are_over && !team->world->has_groups) {
         deploy_random_build(team);
     } else if (service != NULL) {
         react_to_release_state(team, service);
@@ -375,7 +381,7 @@ static void update_unreachable_builds(struct team *team, const rollout_message *
     }
 
     for (unsigned build = 0; build < team->builds; build++) {
-        const bool is_target = rollout != NULL && target_build_of(rollout) == build;
+        const bool is_target = rollout != NULL && team_target_build(rollout) == build;
         const uint32_t step = is_target ? rollout->step : 0;
         if (step >= team->unreachable_steps[build] && !team->is_unreachable[build]) {
             world_trace(team->world, "build %c of %s is unreachable", 'a' + build, team->service);
@@ -387,7 +393,7 @@ static void update_unreachable_builds(struct team *team, const rollout_message *
 /* Trackers may wait for an operator if the target is unreachable, or if it fails just as the current build does. */
 static bool may_need_operator(const struct team *team, const rollout_message *rollout)
 {
-    const unsigned target = target_build_of(rollout), current = build_number_of(rollout->from_build->build_id);
+    const unsigned target = team_target_build(rollout), current = build_number_of(rollout->from_build->build_id);
     return team->is_unreachable[target] || (team->shows_flaw[target] && team->shows_flaw[current]);
 }
 
@@ -396,13 +402,15 @@ static void run_turn(struct event *event)
     struct team *team = LIST_ENTRY(event, struct team, turn);
     const rollout_message *rollout = team_find_open_rollout(team);
     if (rollout != NULL) {
-        team->shows_flaw[target_build_of(rollout)] |= rollout->step >= team->flawed_steps[target_build_of(rollout)];
+        team->shows_flaw[team_target_build(rollout)] |= rollout->step >= team->flawed_steps[team_target_build(rollout)];
     }
 
     if (team->world->has_retrying_callers) {
         update_unreachable_builds(team, rollout);
         retrying_callers_turn(&team->world->retrying_callers, team);
         reach_judge_turn(&team->world->reach, team);
+    } else if (team->world->has_groups) {
+        group_callers_send_calls(team->world->group_callers, team);
     } else {
         serve_calls(team);
     }
@@ -411,7 +419,7 @@ static void run_turn(struct event *event)
         team->stuck_since_us = now(team);
     }
 
-    if (team->world->has_services) {
+    if (team->world->has_services && !team->world->has_groups) {
         send_random_find(team);
     }
     deployment_turn(&team->deployment);

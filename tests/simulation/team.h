@@ -11,7 +11,7 @@
 /* The most builds that a team can make. Build 0 runs at the start. A pod has its build's number in silo.minor. */
 #define TEAM_BUILDS 26u
 
-/* Stories of --services and --callers have this many teams. */
+/* Stories of --services and --callers have this many teams. A story of --groups has only the first. */
 #define TEAMS 2u
 
 /* In flawed_steps and unreachable_steps, this value marks a build that never gets the flaw. */
@@ -58,9 +58,15 @@ const struct team *team_of_service(const struct world *world, qvt_slice service)
 /* Sets the image of the team's deployment to this build. */
 void team_deploy(struct team *team, unsigned build);
 
+/* Deploys a new build without a flaw. */
+void team_deploy_good_build(struct team *team);
+
 /* Deploys a new build that turns bad at a random step. With retrying callers, the build becomes unreachable. Otherwise
  * it fails calls. */
 void team_deploy_bad_build(struct team *team);
+
+/* Sends a ControlRollout request with this RolloutAction. The team must have no request in flight. */
+void team_control_rollout(struct team *team, const rollout_message *rollout, int action);
 
 /* Stops the team, its deployment and the calls. The pods keep sending heartbeats. */
 void team_end(struct team *team);
@@ -78,6 +84,9 @@ unsigned team_build_of_silo(const struct team *team, const struct image *image);
 
 /* Returns the number of the current build. */
 unsigned team_current_build(const service_message *service);
+
+/* Returns the number of the build that the rollout of a service releases. */
+unsigned team_target_build(const rollout_message *rollout);
 
 /* Returns the build's entry in the service's record. Returns NULL if there is none, or if `service` is NULL. */
 const build_message *team_find_build(const service_message *service, unsigned build);

@@ -72,12 +72,32 @@ static void fill_find(struct upgrade_request *upgrade, struct call_args *args)
     find->actor_id = args->actor_id;
     find->caller = args->caller;
     find->silo_id = args->asking_silo;
+    find->labels = upgrade->labels;
+    find->n_labels = labels_fill_request(upgrade->labels, args->labels);
+    find->preferred_zone_id = args->zone;
 
     if (args->has_version) {
         find->version = upgrade->version;
         find->mode = args->is_strict ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT
                                      : QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD;
     }
+}
+
+/* Asks for the routes of what fill_find asks for. It only looks, so that the finds alone decide what callers need. */
+static void fill_routes(struct upgrade_request *upgrade, struct call_args *args)
+{
+    fill_find(upgrade, args);
+    const find_compatible_silos_request find = upgrade->request.find;
+    get_routes_request *routes = &upgrade->request.routes;
+
+    quark__version__v1__get_routes_request__init(routes);
+    routes->actor_type = find.actor_type;
+    routes->version = find.version;
+    routes->mode = find.mode;
+    routes->labels = find.labels;
+    routes->n_labels = find.n_labels;
+    routes->preferred_zone_id = find.preferred_zone_id;
+    routes->look = true;
 }
 
 static void fill_drain(struct upgrade_request *upgrade, struct call_args *args)
@@ -120,6 +140,7 @@ void upgrade_request_fill(struct upgrade_request *upgrade, struct call_args *arg
         upgrade->request.build.gradually = args->is_careful;
         upgrade->request.build.request_id = args->request_id;
         break;
+    case CALL_GET_ROUTES: fill_routes(upgrade, args); break;
     case CALL_DRAIN: fill_drain(upgrade, args); break;
     case CALL_CANCEL_DRAIN:
         quark__version__v1__cancel_drain_request__init(&upgrade->request.cancel);
@@ -153,6 +174,7 @@ void upgrade_request_dispatch(const struct upgrade_request *upgrade, enum call_k
     case CALL_START_ROLLOUT: handle_start_rollout(api, unary, &upgrade->request.start); break;
     case CALL_CONTROL_ROLLOUT: handle_control_rollout(api, unary, &upgrade->request.control); break;
     case CALL_CONTROL_BUILD: handle_control_build(api, unary, &upgrade->request.build); break;
+    case CALL_GET_ROUTES: handle_get_routes(api, unary, &upgrade->request.routes); break;
     case CALL_DRAIN: handle_drain_silo(api, unary, &upgrade->request.drain); break;
     case CALL_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
     case CALL_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;

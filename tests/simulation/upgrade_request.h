@@ -3,6 +3,7 @@
 #define QVT_TESTS_SIMULATION_UPGRADE_REQUEST_H
 
 #include "tests/simulation/call.h"
+#include "tests/simulation/labels.h"
 
 struct api;
 
@@ -17,6 +18,7 @@ struct upgrade_request {
         drain_silo_request drain;
         cancel_drain_request cancel;
         find_compatible_silos_request find;
+        get_routes_request routes;
         check_stop_request check_stop;
         list_versions_request list_versions;
         list_services_request list_services;
@@ -30,6 +32,7 @@ struct upgrade_request {
     rollout_step_message *steps[UPGRADE_REQUEST_STEPS];
     Google__Protobuf__Duration time;
     char *silo_ids[1];
+    char *labels[LABELS];
     char version[16];
 };
 

@@ -18,13 +18,28 @@ bool version_query_accepts(const struct version_query *query, unsigned build)
     return query->is_strict ? offered == query->minor : offered >= query->minor;
 }
 
+struct call_args version_query_make_args(const struct version_query *query, enum call_kind kind)
+{
+    struct call_args args = {.kind = kind,
+                             .has_version = true,
+                             .minor = query->minor,
+                             .is_strict = query->is_strict,
+                             .labels = query->labels};
+    args.key[0] = first_type_name(query->team->deployment.types);
+    (void)snprintf(args.zone, sizeof args.zone, "%s", query->zone == NULL ? "" : query->zone);
+    return args;
+}
+
 /* ---- finds ---- */
 
 static void on_find_reply(void *data, const struct call_args *args, const struct reply *reply)
 {
     struct version_caller *caller = data;
-    (void)args;
     caller->call = NULL;
+    if (reply->status == QVT_OK && caller->world->has_groups) {
+        group_judge_check_find(&caller->world->groups, caller, args, reply);
+    }
+
     if (reply->status == QVT_OK) {
         need_judge_note_find(&caller->world->needs, caller, reply);
         caller->asks_us = now(caller) + dice_between(&caller->world->dice, caller->pause_us / 2, caller->pause_us);
@@ -37,9 +52,7 @@ static void send_find(struct version_caller *caller)
 {
     struct world *world = caller->world;
     struct tracker *tracker = world_pick_tracker(world);
-    struct call_args args = {
-        .kind = CALL_FIND, .has_version = true, .minor = caller->query.minor, .is_strict = caller->query.is_strict};
-    args.key[0] = first_type_name(caller->query.team->deployment.types);
+    struct call_args args = version_query_make_args(&caller->query, CALL_FIND);
     (void)snprintf(args.actor_id, sizeof args.actor_id, "%u", dice_roll(&world->dice, ACTORS));
 
     memcpy(args.caller, caller->name, sizeof args.caller);
@@ -53,9 +66,17 @@ static void send_find(struct version_caller *caller)
     caller->call = call_new(world, tracker, &args, CALL_TIMEOUT_US, on_find_reply, caller);
 }
 
+void version_caller_find_if_due(struct version_caller *caller)
+{
+    const bool is_stopped = caller->pod != NULL && caller->pod->silo.stopped_until_us > now(caller);
+    if (caller->query.team != NULL && caller->call == NULL && caller->asks_us <= now(caller) && !is_stopped) {
+        send_find(caller);
+    }
+}
+
 /* ---- queries ---- */
 
-static void set_query(struct version_caller *caller, struct version_query query)
+void version_caller_set_query(struct version_caller *caller, struct version_query query)
 {
     static const int64_t PAUSES_US[] = {2000000, 8000000, 25000000, 150000000};
     call_cancel(caller->call);
@@ -76,7 +97,8 @@ static struct version_query pick_query(struct world *world, const struct team *t
 {
     const unsigned age = dice_roll(&world->dice, team->builds < 3 ? team->builds : 3);
     const bool is_strict = dice_per_mille(&world->dice, 700);
-    return (struct version_query){team, build_minor_of(team->builds - 1 - age), is_strict};
+    return (struct version_query){
+        .team = team, .minor = build_minor_of(team->builds - 1 - age), .is_strict = is_strict};
 }
 
 /* Gives an outside program a new query when that is due. In half of the cases, the program keeps that query for
@@ -88,7 +110,8 @@ static void update_program_query(struct version_caller *caller)
         return;
     }
 
-    set_query(caller, pick_query(world, &world->teams[dice_per_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
+    version_caller_set_query(
+        caller, pick_query(world, &world->teams[dice_per_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
     caller->changes_us = INT64_MAX;
     if (dice_per_mille(&world->dice, 500)) {
         caller->changes_us = now(caller) + dice_between(&world->dice, 10000000, 80000000);
@@ -101,12 +124,12 @@ static void update_pod_query(const struct version_callers *callers, struct versi
     const struct silo *silo = &caller->pod->silo;
     const bool runs = pod_is_running(caller->pod) && silo->incarnation != 0;
     if (caller->query.team != NULL && (!runs || silo->started_us > caller->since_us)) {
-        set_query(caller, (struct version_query){.team = NULL});
+        version_caller_set_query(caller, (struct version_query){.team = NULL});
     }
 
     if (caller->query.team == NULL && runs && callers->queries[silo->minor].team != NULL) {
         (void)snprintf(caller->name, sizeof caller->name, "%.7s", silo->id);
-        set_query(caller, callers->queries[silo->minor]);
+        version_caller_set_query(caller, callers->queries[silo->minor]);
     }
 }
 
@@ -130,11 +153,7 @@ void version_callers_turn(struct version_callers *callers)
         } else {
             update_pod_query(callers, caller);
         }
-
-        const bool is_stopped = caller->pod != NULL && caller->pod->silo.stopped_until_us > now(caller);
-        if (caller->query.team != NULL && caller->call == NULL && caller->asks_us <= now(caller) && !is_stopped) {
-            send_find(caller);
-        }
+        version_caller_find_if_due(caller);
     }
 }
 

@@ -17,6 +17,8 @@ struct version_query {
     unsigned minor;          /* The caller asks for the version 1.MINOR.0. */
     /* If set, only that version fits (STRICT). Otherwise later ones fit too (BACKWARD). */
     bool is_strict;
+    unsigned labels;  /* The silos must have these labels, as in call_args.labels. */
+    const char *zone; /* The caller prefers this zone, or NULL. */
 };
 
 struct version_caller {
@@ -45,6 +47,15 @@ void version_callers_init(struct version_callers *callers, struct world *world);
 
 /* Updates the callers' queries, and sends the finds that are due. Call it several times a second. */
 void version_callers_turn(struct version_callers *callers);
+
+/* Gives the caller a new query, and a random pause between its finds. */
+void version_caller_set_query(struct version_caller *caller, struct version_query query);
+
+/* Sends the caller's next find, if it has a query and the find is due. */
+void version_caller_find_if_due(struct version_caller *caller);
+
+/* Returns the arguments with which a find or a request for routes asks for the query. */
+struct call_args version_query_make_args(const struct version_query *query, enum call_kind kind);
 
 /* Returns whether this build offers a version that satisfies the query. */
 bool version_query_accepts(const struct version_query *query, unsigned build);

@@ -45,7 +45,10 @@
 #define CALLERS_US INT64_C(300000000)
 #define CALLERS_TURN_US INT64_C(250000)
 
-#define FAULT_FREE_SEEDS 8u  /* One in this many stories with homes has no faults. */
+/* In a story of --groups, faults happen for SERVICES_US too. Its two releases must then end within GROUPS_END_US. */
+#define GROUPS_END_US (2 * SERVICES_END_US)
+
+#define FAULT_FREE_SEEDS 8u  /* One in this many stories with homes or groups has no faults. */
 #define AUTOMATIC_SEEDS 3u   /* One in this many releases starts its rollout automatically. */
 #define UNREACHABLE_SEEDS 3u /* One in this many stories of services has unreachable builds. */
 #define UNREPORTED_SEEDS 12u /* In one of this many, their silos also report no calls. */
@@ -194,8 +197,12 @@ static bool check_change_with_judges(void *data, struct change *change)
         decision_judge_note_rejections(&world->decisions, change);
     }
 
-    if (world->has_version_callers) {
+    if (world->has_needs) {
         need_judge_check_change(&world->needs, change);
+    }
+
+    if (world->has_groups) {
+        group_judge_check_change(&world->groups, change);
     }
     return world->broken[0] == '\0';
 }
@@ -246,13 +253,16 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->tracing = tracing;
     world->has_homes = story == STORY_HOMES;
     world->has_release = story == STORY_RELEASE;
-    world->has_services = story == STORY_SERVICES;
-    world->has_retrying_callers = world->has_services && seed % UNREACHABLE_SEEDS == 0;
-    world->has_unreported_calls = world->has_services && seed % UNREPORTED_SEEDS == 0;
+    world->has_groups = story == STORY_GROUPS;
+    world->has_services = story == STORY_SERVICES || world->has_groups;
+    world->has_retrying_callers = story == STORY_SERVICES && seed % UNREACHABLE_SEEDS == 0;
+    world->has_unreported_calls = story == STORY_SERVICES && seed % UNREPORTED_SEEDS == 0;
     world->has_version_callers = story == STORY_CALLERS;
     world->has_teams = world->has_services || world->has_version_callers;
+    world->has_needs = world->has_version_callers || world->has_groups;
+    world->team_count = world->has_groups ? 1 : TEAMS;
 
-    world->needs.world = world->reach.world = world;
+    world->needs.world = world->reach.world = world->groups.world = world;
     world->releases.world = world->decisions.world = world->auto_rollouts.world = world->services.world = world;
 
     dice_init(&world->dice, seed);
@@ -529,6 +539,38 @@ static void run_callers_story(struct world *world)
     }
 }
 
+static void run_with_groups(struct world *world, int64_t until_us)
+{
+    while (world->broken[0] == '\0' && world->timeline.now_us < until_us &&
+           !(world->faults_are_over && group_release_is_done(&world->group_release))) {
+        group_release_turn(&world->group_release);
+        group_callers_turn(world->group_callers);
+        teardown_turn(&world->teardowns[0]);
+        need_judge_turn(&world->needs);
+        group_judge_turn(&world->groups);
+        run_until(world, world->timeline.now_us + CALLERS_TURN_US);
+    }
+}
+
+static void run_groups_story(struct world *world, bool is_fault_free)
+{
+    struct team *team = &world->teams[0];
+    set_up_pods_story(world);
+    world->limits.gone_after_us = GONE_US;
+    team_init(team, world, 0);
+    group_release_init(&world->group_release, team);
+    teardown_init(&world->teardowns[0], team);
+    group_callers_init(world->group_callers, team);
+    start_participants(world);
+
+    run_with_groups(world, world->begin_us + (is_fault_free ? 0 : SERVICES_US));
+    faults_end(&world->faults);
+    run_with_groups(world, world->timeline.now_us + GROUPS_END_US);
+
+    service_judge_check_end(&world->services, team);
+    team_end(team);
+}
+
 void world_run(struct world *world, uint64_t seed, enum story story, bool tracing)
 {
     init_world(world, seed, story, tracing);
@@ -540,6 +582,8 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
         run_services_story(world);
     } else if (story == STORY_CALLERS) {
         run_callers_story(world);
+    } else if (story == STORY_GROUPS) {
+        run_groups_story(world, seed % FAULT_FREE_SEEDS == 0);
     } else {
         start_participants(world);
         run_with_silo_writes(world, world->begin_us + STORY_US * world->time_scale);

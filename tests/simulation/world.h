@@ -9,6 +9,8 @@
 #include "tests/simulation/decision_judge.h"
 #include "tests/simulation/dice.h"
 #include "tests/simulation/faults.h"
+#include "tests/simulation/group_judge.h"
+#include "tests/simulation/group_release.h"
 #include "tests/simulation/homes_judge.h"
 #include "tests/simulation/log_judge.h"
 #include "tests/simulation/need_judge.h"
@@ -33,7 +35,7 @@
 #define WORLD_CACHING_CALLERS 3u
 
 /* The kinds of stories. Each kind but the first has a flag on the command line. */
-enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE, STORY_SERVICES, STORY_CALLERS };
+enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE, STORY_SERVICES, STORY_CALLERS, STORY_GROUPS };
 
 struct world {
     struct timeline timeline;
@@ -55,6 +57,7 @@ struct world {
     struct service_judge services;
     struct reach_judge reach;
     struct need_judge needs;
+    struct group_judge groups;
 
     struct cluster_limits limits;
     unsigned tracker_count;
@@ -63,6 +66,7 @@ struct world {
     unsigned admin_count;
     unsigned operator_count;
     unsigned caching_caller_count;
+    unsigned team_count;
 
     /* The participants. Each kind of story uses only some of them. */
     struct tracker trackers[WORLD_TRACKERS];
@@ -77,6 +81,8 @@ struct world {
     struct teardown teardowns[TEAMS];
     struct version_callers version_callers;
     struct retrying_callers retrying_callers;
+    struct group_release group_release;
+    struct group_caller group_callers[GROUPS];
     struct faults faults;
 
     int64_t begin_us;
@@ -92,10 +98,12 @@ struct world {
     bool has_homes;            /* The story uses `homed_silos` instead of `silos`. */
     bool has_release;          /* The story uses the pods of `release` instead of `silos`. */
     bool has_teams;            /* The story uses the pods of `teams` instead of `silos`. */
-    bool has_services;         /* The teams' services share an actor type, and service_judge checks them. */
+    bool has_services;         /* service_judge checks the teams' services. Two of them share an actor type. */
     bool has_retrying_callers; /* The story uses `retrying_callers`, and its bad builds are unreachable. */
     bool has_unreported_calls; /* The silos report none of the calls of `retrying_callers`. */
-    bool has_version_callers;  /* The story uses `version_callers` and `teardowns`. */
+    bool has_version_callers;  /* The services' callers ask for different versions. */
+    bool has_groups;           /* The story uses `group_release` and `group_callers`. */
+    bool has_needs;            /* The story uses `version_callers` and `teardowns`, and need_judge checks them. */
 
     bool loses_data;        /* Faults may fail the store over, or empty it. */
     bool deletes;           /* Admins may delete the cluster. */
