@@ -305,8 +305,8 @@ static void check_completion(struct group_judge *judge, unsigned build)
 
 /* ---- the guard ---- */
 
-/* Returns whether the target is bad, and trackers must see that in spite of the tenant's failing calls. For that, the
- * target must lack the tenant's label, and the current build must have a silo without labels to compare it with. */
+/* Returns whether the target is bad, and trackers must see that in spite of the tenant's failing calls. For that,
+ * only the current build may have the tenant's label, and it needs a silo without labels for the comparison. */
 static bool must_see_flaw(const struct group_judge *judge, const rollout_message *rollout)
 {
     const struct world *world = judge->world;
@@ -318,12 +318,12 @@ static bool must_see_flaw(const struct group_judge *judge, const rollout_message
     }
 
     const struct roster *roster = roster_of(judge);
+    bool has_tenant = false, has_plain = false;
     for (const struct roster_silo *silo = roster->members; silo < roster->members + roster->count; silo++) {
-        if (silo->build == current && (silo->labels & (LABEL_GPU | LABEL_TENANT)) == 0) {
-            return true;
-        }
+        has_tenant |= silo->build == current && labels_include(silo->labels, LABEL_TENANT);
+        has_plain |= silo->build == current && (silo->labels & (LABEL_GPU | LABEL_TENANT)) == 0;
     }
-    return false;
+    return has_tenant && has_plain;
 }
 
 static uint32_t count_passed_steps(const rollout_message *rollout)

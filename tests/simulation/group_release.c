@@ -164,7 +164,8 @@ void group_release_turn(struct group_release *release)
     }
     advance_if_impatient(release);
 
-    if (deployment_has_other_images(&team->deployment) || team_find_open_rollout(team) != NULL) {
+    const bool has_begun = team->deploys_us != INT64_MAX;
+    if (!has_begun || deployment_has_other_images(&team->deployment) || team_find_open_rollout(team) != NULL) {
         release->deploys_us = now(release) + REST_US;
     } else if (team->builds <= RELEASES && release->deploys_us <= now(release) && is_at_rest(release)) {
         deploy_next_build(release);
@@ -236,7 +237,6 @@ void group_release_init(struct group_release *release, struct team *team)
 {
     struct dice *dice = &team->world->dice;
     *release = (struct group_release){.team = team};
-    release->deploys_us = now(release) + REST_US;
     release->has_failing_tenant = dice_per_mille(dice, 300);
     release->advances = dice_per_mille(dice, 400);
 
