@@ -7,7 +7,7 @@ source "$root/tests/suites.sh"
 # The function soak_NAME runs the part NAME. The weekly workflow reads the first column.
 list_parts() {
     cat <<'TEXT'
-simulation  8,200 stories of a whole cluster under faults
+simulation  8,500 stories of a whole cluster under faults
 mutants     plants faults in the product, which the simulation must find
 models      searches the models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
@@ -59,6 +59,7 @@ soak_simulation() {
     in_background check "releases-from-$QVT_SEED" "${simulation[@]}" --releases --count 600
     in_background check "services-from-$QVT_SEED" "${simulation[@]}" --services --count 200
     in_background check "callers-from-$QVT_SEED" "${simulation[@]}" --callers --count 400
+    in_background check "groups-from-$QVT_SEED" "${simulation[@]}" --groups --count 300
 }
 
 soak_mutants() {
