@@ -474,6 +474,19 @@ static qvt_status check_fixed_fields(const struct draft *draft, const update_sil
         path);
 }
 
+/* The first update that changes the labels notes which ones the silo has registered with. register.c compares them. */
+static void remember_registered_labels(struct silo_patch *patch, const struct silo_view *silo)
+{
+    if ((patch->fields & SILO_PATCH_LABELS) == 0 || silo->registered_labels != 0) {
+        return;
+    }
+
+    const uint64_t registered = silo_hash_labels(&silo->traits.labels);
+    if (registered != map_hash_labels(&patch->labels)) {
+        patch->registered_labels = registered;
+    }
+}
+
 static qvt_status apply_update(struct draft *draft, const update_silo_request *request, struct silo_patch *patch,
                                struct proposal *out)
 {
@@ -500,6 +513,7 @@ static qvt_status apply_update(struct draft *draft, const update_silo_request *r
     bool is_decision = leaves || (patch->fields & SILO_PATCH_SCHEDULING) != 0;
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, is_decision);
 
+    remember_registered_labels(patch, silo);
     struct silo_view arrival;
     bool is_moved = moves_address(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);

@@ -3,7 +3,6 @@
 #ifndef QVT_SERVER_CONTROL_CALLERS_NEEDS_STATE_H
 #define QVT_SERVER_CONTROL_CALLERS_NEEDS_STATE_H
 
-#include "server/control/callers/find_share.h"
 #include "server/control/callers/needs.h"
 
 /* A build of a service that has silos which are not DEAD. */
@@ -23,7 +22,7 @@ struct running_build {
     bool calls_anyway;              /* the build counts as a caller, even if it has no share and is not needed */
     enum need_cause cause;          /* why the build was kept */
     struct needing_callers callers; /* only for a build of the judged service */
-    struct find_share share;        /* the finds of `callers`, among all finds of the judged service */
+    struct readiness_need finds;    /* the finds of `callers`, among all finds of the judged service */
 };
 
 struct group_member {

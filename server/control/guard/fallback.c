@@ -42,7 +42,8 @@ static void replace_too_few_calls(struct comparison_calls *calls, const struct c
 }
 
 struct fallback_type fallback_read_type(const struct traffic *traffic, const rollout_message *rollout,
-                                        const rollout_type_message *type, const struct verdict_counts *counts)
+                                        const rollout_type_message *type, const struct verdict_counts *counts,
+                                        const struct comparison_past *compared)
 {
     const struct traffic_entry *fallback = traffic_find(traffic, find_fallback_key(traffic, rollout, type));
     const struct traffic_entry *target = traffic_find(traffic, traffic_key_of_side(rollout, type, SIDE_TARGET));
@@ -68,6 +69,11 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
 
     if (counts->step.current.left_out > 0 && comparison_count(&counts->step.current) >= FALLBACK_CALLS_MIN) {
         out.fallback = counts->step.current; /* the table has the calls of earlier users too */
+    }
+    if (counts->omits_silos) {
+        out.fallback = counts->step.current; /* the table has the calls of those silos too */
+        replace_too_few_calls(&out.fallback, &compared->steps.current);
+        replace_too_few_calls(&out.fallback, &compared->baseline);
     }
 
     prefer_newer_calls(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);

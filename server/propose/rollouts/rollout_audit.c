@@ -59,7 +59,7 @@ void rollout_audit_encode(struct encoder *encoder, const struct image *image, bo
     size_t types = 0, bytes = 0, left_out = 0;
     while (wire_next(&rest, &field)) {
         if (field.number == ROLLOUT_FIELD_TESTER_TOKEN || field.number == ROLLOUT_FIELD_ENDPOINTS ||
-            field.number == ROLLOUT_FIELD_UNSEEN_TYPES) {
+            field.number == ROLLOUT_FIELD_UNSEEN_TYPES || field.number == ROLLOUT_FIELD_FROM_LABELS) {
             continue;
         }
         if (field.number != ROLLOUT_FIELD_ACTOR_TYPES) {

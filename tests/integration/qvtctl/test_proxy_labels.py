@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """`qvtctl route haproxy --label` with a real HAProxy."""
 
+import time
 from pathlib import Path
 
 from imports import harness
 from exit_codes import USAGE
 from harness import until
-from route_case import RouteCase
+from route_case import IDS, RouteCase
+
+REPORT_S = 11  # within this time, the proxy's library reports its finds
 
 
 class Labels(RouteCase):
@@ -35,6 +38,19 @@ class Labels(RouteCase):
 
         until(is_protected)
 
+    def count_finds(self):
+        rows = self.server.curl("POST", "/v1/stop-check", {"siloIds": ["a100", "h100"]}).json.get("rows", [])
+        return sum(int(caller.get("finds", 0)) for row in rows for caller in row.get("callers", []))
+
+    def test_it_keeps_asking_for_its_labels_while_it_has_requests(self):
+        """Otherwise the last step of a rollout would not wait for silos with these labels."""
+        self.route("Order", "--label=gpu").until_says("silos 2,")
+        time.sleep(REPORT_S)
+        at_rest = self.count_finds()
+
+        self.places()
+        until(lambda: self.count_finds() > at_rest, what="another find")
+
     def test_a_state_file_serves_only_a_proxy_with_the_same_labels(self):
         state = Path(self.folder, "routes")
         first = self.route("Order", f"--state={state}", "--label=gpu=a100", "--label=gpu")
@@ -58,6 +74,25 @@ class Labels(RouteCase):
         code, _, refusal = harness.qvtctl(*words, server=self.server)
         self.assertEqual(USAGE, code)
         self.assertIn("gpu!=a100", refusal)
+
+
+class Release(RouteCase):
+    def deploy(self, silo_id, labels):
+        silo = {"siloId": silo_id, "address": "127.0.0.1", "port": self.service(silo_id).port, "labels": labels,
+                "service": "orders", "buildId": silo_id[:3], "actorTypeVersions": {"Order": {"version": "1.0.0"}}}
+        self.assertEqual(200, self.server.curl("POST", "/v1/silos", {"silo": silo}).status)
+
+    def test_the_only_new_silo_with_the_label_gets_twice_its_usual_load_at_most(self):
+        self.begin()
+        self.ctl("policy", "set", "orders", "--steps=100%:1h")
+        for number in range(7):
+            self.deploy(f"old-{number}", {"gpu": "a100"})
+        for number in range(7):
+            self.deploy(f"new-{number}", {"gpu": "a100"} if number == 0 else {})
+
+        self.route("Order", "--label=gpu").until_says("silos 8,")
+        until(lambda: "new-0" in self.places().values())
+        self.assertAlmostEqual(2 / 8, list(self.places(IDS).values()).count("new-0") / len(IDS), delta=0.04)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 set(suites
     audit bad_input certificates change_log configuration conflicts contract_mismatch disk_faults drains expiry finds
-    gone_callers grpc health_check homes host http identity labels last_answer limits lists operations origins positions records reload
+    gone_callers group_releases grpc health_check homes host http identity labels last_answer limits lists operations origins positions records reload
     rollouts routes secrets service_manager service_records side_effects small_upgrades standstill stop_check stopping tls traffic reported_problems tls_keys typed_input
     silo_warnings surroundings waits watch watch_resume whole_answers writes)
 foreach(suite IN LISTS suites)

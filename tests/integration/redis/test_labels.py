@@ -4,6 +4,7 @@
 from imports import harness
 import redis_harness
 from drain_case import DrainCase
+from group_case import GroupCase
 from redis_harness import RedisServer, until
 
 
@@ -25,6 +26,18 @@ class TestLabels(redis_harness.TestCase, DrainCase):
             actor_type="Order", version="1.0.0", labels=["tier=gold", "gpu"], caller="trainer")
         one.stub().FindCompatibleSilos(request, timeout=harness.PATIENCE_S)
         self.assertEqual([(["gpu", "tier=gold"], ["trainer"])], until(blocked))
+
+
+class TestGuard(redis_harness.TestCase, GroupCase):
+    """Each tracker hears from one of the labeled silos."""
+
+    def tracker_of(self, silo_id):
+        return self.other if silo_id == "old-gpu2" else self.server
+
+    def test_a_tracker_leaves_out_the_labeled_calls_that_the_other_has_counted(self):
+        redis = self.use(RedisServer())
+        self.server, self.other = (self.serve(store=redis.url) for _ in range(2))
+        self.expect_guard_to_see_through("failed", "VERDICT_FAILS_MORE")
 
 
 if __name__ == "__main__":

@@ -8,8 +8,8 @@ foreach(path IN ITEMS
         drains/drain
         guard/comparison guard/complaints guard/crashes guard/fallback guard/verdict
         homes/announcement homes/holder_wait homes/home_load homes/home_pace homes/home_plan
-        rollouts/build_key rollouts/build_name rollouts/builds rollouts/placement_builds rollouts/placement_rollout rollouts/readiness
-        rollouts/rollout rollouts/rollout_plan rollouts/shares)
+        rollouts/build_key rollouts/build_name rollouts/builds rollouts/group_load rollouts/placement_builds
+        rollouts/placement_rollout rollouts/readiness rollouts/rollout rollouts/rollout_plan rollouts/shares)
     cmake_path(GET path FILENAME module)
     qvt_test(rules_${module}_test SOURCES ${path}_test.c LINK rules_scene test_support qvt_guard_rules)
 endforeach()

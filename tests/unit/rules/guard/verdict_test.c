@@ -234,7 +234,31 @@ static void harm_expires_after_two_minutes_without_calls(void)
     EXPECT_EQUAL(judge_at(&step, 125000).is_harmed, false);
 }
 
-SUITE_MAIN("rules/verdict", SUITE_CASE(fresh_failures_confirm_a_suspicion),
+/* The left-out silos have a fifth of all calls. They fail half of them, and are slow. */
+static void the_past_loses_as_large_a_part_as_the_step(void)
+{
+    const struct comparison_calls left_out = {.ok = 100, .failed = 100, .buckets[9] = 200};
+    const struct verdict_counts part = {.step.current = left_out, .fresh.current = {.failed = 10}};
+    struct verdict_counts counts = {.step.target = {.ok = 400, .buckets[2] = 400},
+                                    .step.current = {.ok = 500, .failed = 100, .buckets = {[2] = 400, [9] = 200}},
+                                    .fresh.current = {.ok = 40, .failed = 10}};
+    struct comparison_past past = {.baseline = {.ok = 2700, .failed = 300, .buckets = {[2] = 2400, [9] = 600}},
+                                   .steps.target = {.ok = 100},
+                                   .steps.current = {.ok = 1700, .failed = 200}};
+    verdict_leave_out(&counts, &past, &part);
+
+    EXPECT_EQUAL(counts.step.target.ok, 400);
+    EXPECT_EQUAL(counts.step.current.ok, 400);
+    EXPECT_EQUAL(counts.step.current.failed + counts.fresh.current.failed + counts.step.current.buckets[9], 0);
+
+    EXPECT_EQUAL(past.baseline.ok, 2400);
+    EXPECT_EQUAL(past.baseline.buckets[2], 2400);
+    EXPECT_EQUAL(past.steps.current.ok, 1500);
+    EXPECT_EQUAL(past.baseline.failed + past.steps.current.failed + past.baseline.buckets[9], 0);
+}
+
+SUITE_MAIN("rules/verdict", SUITE_CASE(the_past_loses_as_large_a_part_as_the_step),
+           SUITE_CASE(fresh_failures_confirm_a_suspicion),
            SUITE_CASE(good_fresh_calls_clear_a_suspicion_after_three_reports),
            SUITE_CASE(end_of_a_short_trouble_does_not_confirm_a_suspicion),
            SUITE_CASE(frequent_reports_confirm_a_suspicion_without_grace),

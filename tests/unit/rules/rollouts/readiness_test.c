@@ -95,7 +95,27 @@ static void a_stuck_rollout_makes_untried_silos_ready_again(void)
     EXPECT_EQUAL(judge_silo(lineup, false, 0), READINESS_UNTRIED);
 }
 
-SUITE_MAIN("rules/readiness", SUITE_CASE(readiness_follows_the_standing_of_the_build),
+static void callers_of_a_label_keep_no_more_silos_than_had_it(void)
+{
+    static const struct {
+        struct readiness_need need;
+        uint32_t kept;
+    } CASES[] = {
+        {{.basis_points = 0}, 0},
+        {{.basis_points = 10000}, 10},
+        {{.basis_points = 10000, .labeled_silos = 3}, 3},
+        {{.basis_points = 10000, .labeled_silos = 15}, 10},
+        {{.basis_points = 1000, .labeled_silos = 3}, 1},
+        {{.basis_points = 10000, .labeled_silos = 3, .other_basis_points = 2000}, 5},
+    };
+
+    FOR_EACH_ROW(i, CASES) {
+        EXPECT_EQUAL(readiness_kept_silos(20, CASES[i].need), CASES[i].kept);
+    }
+}
+
+SUITE_MAIN("rules/readiness", SUITE_CASE(callers_of_a_label_keep_no_more_silos_than_had_it),
+           SUITE_CASE(readiness_follows_the_standing_of_the_build),
            SUITE_CASE(after_a_loss_of_data_only_proven_and_ready_silos_are_ready),
            SUITE_CASE(the_target_has_one_place_less_than_it_needs_silos),
            SUITE_CASE(in_a_pause_only_successors_get_a_place),
