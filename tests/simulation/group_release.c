@@ -17,6 +17,12 @@ enum { RELEASES = 2, REPLICAS_MIN = 3, FIRST_PORT = 1000, CALL_TIMEOUT_US = 9000
 /* A team that advances does so when the last step has lasted this long. */
 #define PATIENCE_US INT64_C(25000000)
 
+/* The last faults may still change the service's size for this long. */
+#define RECOVERY_US INT64_C(15000000)
+
+/* After the faults, the team waits so long for a deployment that readiness may hold too early. */
+#define STALL_US INT64_C(200000000)
+
 static int64_t now(const struct group_release *release)
 {
     return release->team->world->timeline.now_us;
@@ -140,6 +146,55 @@ static void advance_if_impatient(struct group_release *release)
     }
 }
 
+/* Readiness counts down from the service's size to the old pods that callers need. With too small a size, it holds the
+ * deployment before the pod that would get their label. Faults can cause that size, and so can an advance. */
+static bool may_hold_too_early(struct group_release *release)
+{
+    const struct team *team = release->team;
+    const service_message *service = team_find_service(team);
+    if (!team->world->faults_are_over) {
+        release->calm_us = now(release);
+    }
+
+    if (service != NULL && service->size >= team->deployment.replicas) {
+        release->sized_us = now(release);
+        return false;
+    }
+    return release->sized_us <= release->calm_us + RECOVERY_US || release->was_advanced[team->deployment.minor];
+}
+
+static void delete_old_pods_if_stalled(struct group_release *release)
+{
+    struct team *team = release->team;
+    struct deployment *deployment = &team->deployment;
+    if (!may_hold_too_early(release) || !team->world->faults_are_over || deployment->keeps_other_images ||
+        !deployment_has_other_images(deployment) || group_release_awaits_labels(release)) {
+        release->stalled_us = now(release);
+    }
+    if (now(release) - release->stalled_us <= STALL_US) {
+        return;
+    }
+
+    world_trace(team->world, "the team deletes the old pods by hand");
+    release->ended_by_hand++;
+    team->is_applied_again = true;
+    for (unsigned build = 0; build < team->builds; build++) {
+        if (build != deployment->minor) {
+            deployment_stop_image(deployment, build);
+        }
+    }
+}
+
+/* If the store loses a rollback for good, the build may complete while its processes still run. The team keeps it. */
+static void accept_completed_build(struct team *team)
+{
+    const service_message *service = team_find_service(team);
+    if (team->world->faults_are_over && team->deployment.keeps_other_images && service != NULL && !service->settling &&
+        service->rollout == 0 && team_current_build(service) > team->deployment.minor) {
+        team_deploy(team, team_current_build(service));
+    }
+}
+
 static bool is_at_rest(const struct group_release *release)
 {
     return team_is_done(release->team) && !group_release_awaits_labels(release);
@@ -163,6 +218,8 @@ void group_release_turn(struct group_release *release)
         label_random_silo(release);
     }
     advance_if_impatient(release);
+    delete_old_pods_if_stalled(release);
+    accept_completed_build(team);
 
     const bool has_begun = team->deploys_us != INT64_MAX;
     if (!has_begun || deployment_has_other_images(&team->deployment) || team_find_open_rollout(team) != NULL) {

@@ -24,8 +24,12 @@ struct group_release {
     bool advances;                  /* The team advances a good build whose last step takes too long. */
     bool was_advanced[TEAM_BUILDS]; /* The team has asked for that. */
     int64_t last_step_us;           /* Since when the rollout is in its last step, or else the time of the last turn. */
-    int64_t deploys_us;             /* When the team deploys its next build, if the last release stays done. */
-    int64_t labels_us;              /* When the operator labels the next silo. */
+    int64_t sized_us;               /* When the service last had its deployment's size. */
+    int64_t calm_us;                /* When the faults ended, or else the time of the last turn. */
+    int64_t stalled_us;     /* Since when the deployment may have needed the team, or else the time of the last turn. */
+    unsigned ended_by_hand; /* How often the team had to delete the old pods. */
+    int64_t deploys_us;     /* When the team deploys its next build, if the last release stays done. */
+    int64_t labels_us;      /* When the operator labels the next silo. */
 };
 
 /* Chooses the kind of deployment and the places. Call it after team_init. */

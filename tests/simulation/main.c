@@ -32,7 +32,7 @@ static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
         replaced, found, rejected, overflows, by_hand, uncompared, claimed, release_drains, cancelled, let_go, excused,
-        left, kept, unreachable, stopped, routes, tested, kept_labels;
+        left, kept, unreachable, stopped, routes, tested, kept_labels, stalled;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -137,8 +137,10 @@ static void add_caller_totals(const struct world *world)
     }
 }
 
-static void add_group_totals(const struct group_judge *judge)
+static void add_group_totals(const struct world *world)
 {
+    const struct group_judge *judge = &world->groups;
+    total.stalled += world->group_release.ended_by_hand;
     total.routes += judge->routes;
     total.tested += judge->completed;
     total.kept_labels += judge->kept_labels;
@@ -190,8 +192,9 @@ static void print_totals(const struct run_plan *plan)
         printf("%" PRIu64 " rollouts started, %" PRIu64 " completed without an advance, %" PRIu64
                " builds rejected, %" PRIu64 " needed builds left running\n",
                total.started, total.tested, total.rejected, total.left);
-        printf("%" PRIu64 " routes of two builds checked, %" PRIu64 " registrations kept an operator's label\n",
-               total.routes, total.kept_labels);
+        printf("%" PRIu64 " routes of two builds checked, %" PRIu64 " registrations kept an operator's label, %" PRIu64
+               " deployments needed the team\n",
+               total.routes, total.kept_labels, total.stalled);
     }
 }
 
@@ -231,7 +234,7 @@ int main(int argc, char **argv)
         add_release_totals(&world);
         add_service_totals(&world);
         add_caller_totals(&world);
-        add_group_totals(&world.groups);
+        add_group_totals(&world);
         total.homed_calls += world.homes.calls;
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;
