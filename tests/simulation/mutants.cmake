@@ -198,6 +198,38 @@ qvt_mutant(winner_serves_nobody server/control/callers/needs.c
     "(build->is_winner && !awaits_cancel) || ("
     "!build->is_winner && !awaits_cancel && (" --callers)
 
+# Mutants for stories with groups.
+qvt_mutant(routes_ignore_labels server/api/find/routes.c
+    "query.n_labels = request->n_labels"
+    "query.n_labels = 0" --groups)
+qvt_mutant(labels_need_no_build server/mirror/rollouts/type_offers.c
+    "&& type_offer_next_silo(offer, query->labels, &cursor) != NULL"
+    "&& type_offer_next_silo(offer, NULL, &cursor) != NULL" --groups)
+qvt_mutant(labeled_load_unlimited common/rules/group_load.c
+    "!has_slot(entry->kept, entry, query->slot)"
+    "false" --groups)
+qvt_mutant(near_load_unlimited common/rules/group_load.c
+    "!has_slot(entry->kept_near, entry, query->slot)"
+    "false" --groups)
+qvt_mutant(group_keeps_too_little common/rules/group_load.c
+    "find_carried_ranks(entry, entry->labeled, labeled)"
+    "find_carried_ranks(entry, (entry->labeled + 1) / 2, labeled)" --groups)
+qvt_mutant(last_step_ignores_labels common/rules/rollouts/rollout_plan.c
+    "input->lacks_labels && input->next_basis_points == 0"
+    "input->lacks_labels && false" --groups)
+qvt_mutant(guard_compares_all_silos server/control/guard/calls.c
+    "verdict_leave_out(&sum, past, &part)"
+    "(void)past, (void)part" --groups)
+qvt_mutant(registration_undoes_label server/propose/register.c
+    "next->kept_labels = &before->traits.labels"
+    "next->kept_labels = NULL" --groups)
+qvt_mutant(unlabeled_silos_kept common/rules/rollouts/readiness.c
+    "need.labeled_silos == 0"
+    "true" --groups)
+qvt_mutant(size_falls_in_place common/rules/rollouts/builds.c
+    "!is_being_replaced(lineup, target)"
+    "(!is_being_replaced(lineup, target) || true)" --groups)
+
 # Faults that the check of a certain invariant must find. A broken rule of a judge does not count.
 qvt_mutant(answer_ignores_append server/replica/commit.c
     "pending->depends = before > 0"

@@ -569,6 +569,9 @@ static void run_groups_story(struct world *world, bool is_fault_free)
 
     service_judge_check_end(&world->services, team);
     team_end(team);
+
+    /* The releases may have ended before the faults did. */
+    run_until(world, world->timeline.now_us + SETTLE_US);
 }
 
 void world_run(struct world *world, uint64_t seed, enum story story, bool tracing)
