@@ -62,9 +62,11 @@ def callers_of(server, silo_id, labels=()):
 class SceneCase(harness.TestCase):
     maxDiff = None
 
-    def expect_fields(self, stored, shown):
-        """A later release may show more fields than the one that has stored the records."""
+    def expect_fields(self, stored, shown, but=()):
+        """A later release may show more fields than the one that has stored the records. `but` has paths that may differ."""
         expected, actual = fields_of(stored), fields_of(shown)
+        for path in but:
+            del expected[path]
         self.assertGreater(len(expected), 0)
         self.assertEqual({}, {path: (value, actual.get(path)) for path, value in expected.items() if actual.get(path) != value})
 

@@ -17,6 +17,9 @@ from votes_case import PAGES, PAY_FAILS, VotesCase, both, votes
 
 RECORDS = "{qvt:default}:records"
 
+# Today's tracker takes the share from the frozen build of the service blog. In its first turn, 0.10.0 gives the share back.
+WITHHELD_SHARE = "default/RECORD_KIND_SERVICE/blog.service.builds[0].slots"
+
 
 class OneRedis(Case):
     def test_trackers_of_both_versions_share_one_redis(self):
@@ -100,7 +103,7 @@ class GoingBack(Case, SceneCase):
         self.assertEqual(0, new.stop())
 
         old = self.run_tracker(BEFORE, store, *FLAGS, *HOME_FLAGS)
-        self.expect_fields(stored, show_records(old, RELEASES[-1]))
+        self.expect_fields(stored, show_records(old, RELEASES[-1]), but=[WITHHELD_SHARE])
         self.expect_scene(RELEASES[-1], old)
 
     def test_with_sqlite(self):
