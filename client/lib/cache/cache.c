@@ -160,7 +160,7 @@ static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 {
     struct snapshot *snapshot;
     const struct table *types = &cache->cached->types;
-    QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
+    QVT_TRY(new_snapshot(&snapshot, cache->query_index.count, types->count));
 
     struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
@@ -277,7 +277,7 @@ void cache_show(struct cache *cache, struct cached_cluster *cached)
 static void forget_query(struct cache *cache, struct cached_query *query)
 {
     list_remove(&query->node);
-    cache->query_count--;
+    table_remove(&cache->query_index, find_hash_query(&query->request), query);
     answers_drop(cache, query);
     retire_push(&cache->replaced, &query->retired_object, NULL, free_retired_query);
     cache_publish(cache);
@@ -326,27 +326,23 @@ void cache_watch_anyway(struct cache *cache, const char *actor_type)
     }
 }
 
-static struct cached_query *find_equal_query(const struct cache *cache, const struct cached_query *query)
+static bool is_equal_query(const void *item, const void *key)
 {
-    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
-        struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
-        if (each->hash == query->hash && cached_query_is(each, &query->request, query->kind)) {
-            return each;
-        }
-    }
-    return NULL;
+    const struct cached_query *kept = item;
+    const struct cached_query *query = key;
+    return kept->hash == query->hash && cached_query_is(kept, &query->request, query->kind);
 }
 
-/* False: no counter is left. Each such find is then answered from the table. */
+/* False: no memory or no counter is left. Each such find is then answered from the table. */
 static bool keep_query(struct cache *cache, struct cached_query *query)
 {
-    if (!reader_counter_take(&query->counter)) {
+    if (table_reserve(&cache->query_index, 1) != QVT_OK || !reader_counter_take(&query->counter)) {
         return false;
     }
 
     query->counted = reader_counter_sum(query->counter);
     list_push_back(&cache->queries, &query->node);
-    cache->query_count++;
+    table_add(&cache->query_index, find_hash_query(&query->request), query);
     if (cache->cached != NULL) {
         cache_publish(cache);
     }
@@ -380,7 +376,8 @@ void cache_add_query(struct cached_query *query)
         cache_start(cache);
     }
 
-    struct cached_query *kept = find_equal_query(cache, query);
+    struct cached_query *kept =
+        table_find(&cache->query_index, find_hash_query(&query->request), is_equal_query, query);
     if (kept != NULL) {
         kept->extra += query->extra;
     } else if (keep_query(cache, query)) {
@@ -452,6 +449,7 @@ void cache_deinit(struct cache *cache)
         free(query);
     }
 
+    table_deinit(&cache->query_index);
     client_demand_deinit(&cache->demand);
     table_release_all(&cache->wanted, free);
     retire_abandon(&cache->retired);

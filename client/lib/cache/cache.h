@@ -77,7 +77,8 @@ struct cache {
     struct feed *next;             /* replaces `shown` when its walk ends; NULL: none */
     struct table wanted;           /* the names of the types to watch */
     struct list queries;           /* struct cached_query */
-    size_t query_count;
+    /* The same queries, by find_hash_query. So queries that may share an answer have the same hash. */
+    struct table query_index;
     struct client_demand demand;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
     struct retire_list retired;  /* objects that are freed when no reader can see them any more */

@@ -3,17 +3,14 @@
  * The tracker does not see the finds that the cache answers. So a report says how often each query was asked. The
  * feed's timer sends a report every 10 s, and a new query is reported within a second.
  *
- * A quiet process may ask again at any time. So this file remembers the newest queries of each type, whoever has
- * answered them. It repeats them as idle every 20 s, and whenever a watch begins again. A lost report therefore loses
+ * A quiet process may ask again at any time. So the client remembers its queries (remembered.h), whoever has answered
+ * them. This file repeats them as idle every 20 s, and whenever a watch begins again. A lost report therefore loses
  * some counts, but no query.
  *
  * Each report also has the silos that are silent (silence.h). A new silence is reported within a second.
  *
  * Reports travel on the cache's watch. If the cache has none, this file opens a watch that delivers no silos. */
 #include "client/lib/cache/demand.h"
-
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "client/lib/codec/watch_message.h"
@@ -31,96 +28,6 @@
 
 /* The filter of own_watch. An empty filter would deliver all silos. */
 #define NO_SILO "qvt-no-silo"
-
-/* The newest queries about an actor type. Each is a copy of the cached_query that was answered last. */
-struct asked_type {
-    struct cached_query *queries[DEMAND_QUERIES_MAX]; /* the newest first */
-    uint32_t count;                                   /* at least 1 */
-};
-
-/* ---- the queries ---- */
-
-static const char *name_of_type(const void *item)
-{
-    const struct asked_type *type = item;
-    return type->queries[0]->request.actor_type;
-}
-
-static void free_type(void *item)
-{
-    struct asked_type *type = item;
-    for (uint32_t i = 0; i < type->count; i++) {
-        free(type->queries[i]);
-    }
-    free(type);
-}
-
-/* Returns type->count if the type does not have the query. */
-static uint32_t index_of(const struct asked_type *type, const struct cached_query *query)
-{
-    uint32_t i = 0;
-    while (i < type->count && !find_is_same_query(&type->queries[i]->request, &query->request)) {
-        i++;
-    }
-    return i;
-}
-
-/* NULL: there are too many types, or no memory. */
-static struct cached_query *add_type(struct client_demand *demand, const struct cached_query *query)
-{
-    if (demand->types.count == CACHE_TYPES_MAX) {
-        return NULL;
-    }
-
-    struct asked_type *type = malloc(sizeof *type);
-    struct cached_query *remembered = cached_query_new(&query->request, query->kind);
-    if (type == NULL || remembered == NULL ||
-        table_add_named(&demand->types, query->request.actor_type, type) != QVT_OK) {
-        free(type);
-        free(remembered);
-        return NULL;
-    }
-
-    *type = (struct asked_type){{remembered}, 1};
-    return remembered;
-}
-
-/* Puts the query first. If the type is full, a new query replaces the oldest one. NULL: out of memory. */
-static struct cached_query *put_first(struct asked_type *type, const struct cached_query *query)
-{
-    uint32_t i = index_of(type, query);
-    struct cached_query *before = i < type->count ? type->queries[i] : NULL;
-    struct cached_query *remembered = before;
-    if (before == NULL || !cached_query_is(before, &query->request, query->kind)) {
-        remembered = cached_query_new(&query->request, query->kind);
-    }
-    if (remembered == NULL) {
-        return NULL;
-    }
-
-    if (i == DEMAND_QUERIES_MAX) {
-        free(type->queries[--i]);
-    } else if (before == NULL) {
-        type->count++;
-    } else if (remembered != before) {
-        remembered->extra = before->extra;
-        free(before);
-    }
-
-    memmove(type->queries + 1, type->queries, i * sizeof(struct cached_query *));
-    type->queries[0] = remembered;
-    return remembered;
-}
-
-/* Returns the remembered query, or NULL. */
-static struct cached_query *remember(struct client_demand *demand, const struct cached_query *query)
-{
-    struct asked_type *type = table_find_named(&demand->types, name_of_type, query->request.actor_type);
-    if (type == NULL) {
-        return add_type(demand, query);
-    }
-    return put_first(type, query);
-}
 
 /* ---- the watch ---- */
 
@@ -169,7 +76,8 @@ static qvt_watch *choose_watch(struct client_demand *demand)
         return feed->watch;
     }
 
-    if (demand->own_watch == NULL && !demand->is_refused && !cache->is_refused && demand->types.count > 0) {
+    if (demand->own_watch == NULL && !demand->is_refused && !cache->is_refused &&
+        !remembered_is_empty(&demand->remembered)) {
         open_own_watch(demand);
     }
     return demand->own_watch;
@@ -181,6 +89,7 @@ struct report {
     struct stream *stream;
     struct buf counts;
     struct silo_names names;
+    bool has_idle_queries;
 };
 
 /* This fails only if memory is out. The counts are then lost. */
@@ -215,15 +124,11 @@ static void add_count(struct report *report, struct cached_query *query)
     }
 }
 
-static void add_remembered(struct report *report, const struct client_demand *demand)
+static void add_remembered(void *data, struct cached_query *query)
 {
-    const struct asked_type *type;
-    for (size_t cursor = 0; (type = table_next(&demand->types, &cursor)) != NULL;) {
-        for (uint32_t i = 0; i < type->count; i++) {
-            if (demand->is_repeat_due || type->queries[i]->extra > 0) {
-                add_count(report, type->queries[i]);
-            }
-        }
+    struct report *report = data;
+    if (report->has_idle_queries || query->extra > 0) {
+        add_count(report, query);
     }
 }
 
@@ -273,9 +178,9 @@ void client_demand_report(struct client_demand *demand)
         return;
     }
 
-    struct report report = {.stream = &watch->stream, .counts = BUF_INIT};
+    struct report report = {.stream = &watch->stream, .counts = BUF_INIT, .has_idle_queries = demand->is_repeat_due};
     facts_read_silo_names(&client->facts, &report.names);
-    add_remembered(&report, demand);
+    remembered_visit(&demand->remembered, add_remembered, &report);
     add_queries(&report, &client->cache);
     add_silences(&report, &client->silences);
     send_counts(&report);
@@ -293,13 +198,15 @@ static void on_soon(uv_timer_t *timer)
 static void on_repeat(uv_timer_t *timer)
 {
     struct client_demand *demand = timer->data;
+    remembered_expire(&demand->remembered, monotonic_us());
     demand->is_repeat_due = true;
     client_demand_report(demand);
 }
 
 void client_demand_report_soon(struct client_demand *demand)
 {
-    if (demand->types.count > 0 && !demand->client->is_leaving && !uv_is_active((uv_handle_t *)&demand->soon)) {
+    if (!remembered_is_empty(&demand->remembered) && !demand->client->is_leaving &&
+        !uv_is_active((uv_handle_t *)&demand->soon)) {
         uv_timer_start(&demand->soon, on_soon, SOON_MS, 0);
     }
 }
@@ -327,7 +234,7 @@ void client_demand_note(struct client_demand *demand, const struct cached_query 
         return;
     }
 
-    struct cached_query *remembered = remember(demand, query);
+    struct cached_query *remembered = remembered_note(&demand->remembered, query, monotonic_us());
     if (remembered == NULL) {
         return;
     }
@@ -357,6 +264,7 @@ void client_demand_end_silo(struct client_demand *demand)
 void client_demand_init(struct client_demand *demand, qvt_client *client)
 {
     *demand = (struct client_demand){.client = client};
+    remembered_init(&demand->remembered);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &demand->soon) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &demand->repeat) == 0);
     QVT_ASSERT(uv_async_init(&client->loop.uv, &demand->wake, on_woken) == 0);
@@ -374,5 +282,5 @@ void client_demand_close(struct client_demand *demand)
 
 void client_demand_deinit(struct client_demand *demand)
 {
-    table_release_all(&demand->types, free_type);
+    remembered_deinit(&demand->remembered);
 }

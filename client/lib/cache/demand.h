@@ -8,15 +8,12 @@
 #include <uv.h>
 
 #include "qvt/watch.h"
-#include "base/table.h"
 #include "client/lib/cache/cached_query.h"
-
-/* So many queries are remembered for each actor type. */
-#define DEMAND_QUERIES_MAX 8u
+#include "client/lib/cache/remembered.h"
 
 struct client_demand {
     qvt_client *client;
-    struct table types;   /* struct asked_type */
+    struct remembered remembered;
     qvt_watch *own_watch; /* carries the reports while the cache has no watch; NULL: none */
     uv_timer_t soon;      /* runs while a report is about to be sent */
     uv_timer_t repeat;    /* runs from the first query on */

@@ -133,11 +133,12 @@ bool reader_counter_take(uint32_t *counter)
 {
     bool found = false;
     pthread_mutex_lock(&lock);
-    for (uint32_t i = 0; i < READER_COUNTERS && !found; i++) {
-        uint64_t bit = (uint64_t)1 << (i % 64);
-        if ((counters_in_use[i / 64] & bit) == 0) {
-            counters_in_use[i / 64] |= bit;
-            *counter = i;
+    for (uint32_t word = 0; word < READER_COUNTERS / 64 && !found; word++) {
+        const uint64_t unused = ~counters_in_use[word];
+        if (unused != 0) {
+            const uint32_t bit = (uint32_t)__builtin_ctzll(unused);
+            counters_in_use[word] |= (uint64_t)1 << bit;
+            *counter = word * 64 + bit;
             found = true;
         }
     }

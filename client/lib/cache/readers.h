@@ -18,14 +18,13 @@
 #include "client/lib/cache/result.h"
 
 #define READER_RESERVED_RESULTS 8u
-#define READER_COUNTERS 512u
+#define READER_COUNTERS 4096u /* one for each prepared query, such as a find and a pick for each tenant */
 #define READER_GUESS_BITS 8u
 
 /* Has cache lines of its own. Only its thread writes to it, but any thread may give back a reserved result. */
 struct reader {
     _Atomic(uint64_t) entered; /* the era in which the reader's thread entered; 0: the thread is outside */
     qvt_find_result reserved[READER_RESERVED_RESULTS];
-    _Atomic(uint32_t) counters[READER_COUNTERS]; /* reader_counter_take hands out the indexes of this array */
     struct reader_guess {
         uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
         bool is_steady; /* the last two searches ended at this slot */
@@ -33,6 +32,7 @@ struct reader {
     uint64_t random; /* the state of reader_random */
     struct reader *next;
     _Atomic(bool) is_taken;
+    _Atomic(uint32_t) counters[READER_COUNTERS]; /* reader_counter_take hands out the indexes of this array */
 };
 
 /* Private to readers.c and the functions below. */

@@ -41,6 +41,7 @@ qvt_test(client_local_memory_test SOURCES local_memory_test.c LINK test_support 
 target_compile_definitions(client_local_test PRIVATE QVT_ASSEMBLY_VERSION="7.1.0")
 qvt_test(client_facts_test SOURCES facts_test.c LINK test_support qvt_client m)
 qvt_test(client_readers_test SOURCES readers_test.c LINK test_support qvt_client)
+qvt_test(client_remembered_test SOURCES remembered_test.c LINK test_support qvt_client)
 qvt_test(client_reasons_test SOURCES reasons_test.c LINK test_support qvt_client)
 qvt_test(client_init_test SOURCES init_test.c LINK test_support qvt_client qvt_rpc)
 qvt_test(client_silence_test SOURCES silence_test.c LINK test_support qvt_client qvt_rpc)

@@ -16,7 +16,7 @@
 #include "tests/unit/client/lib/virtual_time.h"
 #include "tests/unit/client/lib/watch_answers.h"
 
-enum { SECOND_MS = 1000, MINUTE_MS = 60000 };
+enum { SECOND_MS = 1000, MINUTE_MS = 60000, TENANTS = 1000 };
 
 /* What the tracker has heard, under its lock. A count is `[type version caller silo_id finds flags]`. */
 static char heard[1 << 16];
@@ -24,6 +24,7 @@ static char last_find[128]; /* `caller/silo_id` */
 static qvt_client *watching;
 static unsigned streams;
 static bool breaks_next_report;
+static bool is_tenant_heard[TENANTS]; /* counts with the label `tenant=N` show here, and not in `heard` */
 
 static qvt_slice text_of(qvt_slice message, uint32_t number)
 {
@@ -48,6 +49,17 @@ static unsigned number_of(qvt_slice message, uint32_t number)
 }
 
 #define TEXT(message, number) (int)text_of(message, number).len, (const char *)text_of(message, number).data
+
+static bool hear_tenant(qvt_slice count)
+{
+    char label[32];
+    snprintf(label, sizeof label, "%.*s", TEXT(count, DEMAND_COUNT_FIELD_LABELS));
+    if (strncmp(label, "tenant=", 7) != 0) {
+        return false;
+    }
+    is_tenant_heard[strtoul(label + 7, NULL, 10)] = true;
+    return true;
+}
 
 static void hear_count(qvt_slice count)
 {
@@ -108,7 +120,9 @@ static void serve_watch(struct fake_call *call)
             qvt_error_set(&call->error, QVT_UNAVAILABLE, NULL, "gone");
             return;
         }
-        hear_count(field.bytes);
+        if (!hear_tenant(field.bytes)) {
+            hear_count(field.bytes);
+        }
     }
 }
 
@@ -149,6 +163,7 @@ static const char *hear_for(uint32_t ms)
     static char copy[sizeof heard];
     pthread_mutex_lock(&tracker.lock);
     heard[0] = '\0';
+    memset(is_tenant_heard, 0, sizeof is_tenant_heard);
     pthread_mutex_unlock(&tracker.lock);
 
     virtual_time_sleep(ms);
@@ -226,6 +241,63 @@ static void eight_newest_queries_are_repeated(void)
         snprintf(version, sizeof version, " 1.%u.0 ", minor);
         EXPECT_EQUAL(has(repeated, version), minor > 1);
     }
+    qvt_client_free(client);
+}
+
+/* Finds and picks once for each tenant. Returns how many of these answers were prepared. */
+static unsigned ask_for_tenants(qvt_client *client)
+{
+    unsigned prepared = 0;
+    for (unsigned i = 0; i < 2 * TENANTS; i++) {
+        char label[32];
+        qvt_find_result *result = NULL;
+        qvt_find_request request = asking("5.0.0");
+        snprintf(label, sizeof label, "tenant=%u", i / 2);
+        request.labels = label;
+
+        EXPECT_EQUAL_FATAL((i % 2 == 0 ? qvt_client_find : qvt_client_pick)(&result, client, &request, NULL), QVT_OK);
+        prepared += result->is_reserved;
+        qvt_find_result_free(result);
+    }
+    return prepared;
+}
+
+static void ask_for_tenants_on_the_loop(struct job *job)
+{
+    (void)job;
+    (void)ask_for_tenants(watching);
+}
+
+static unsigned count_heard_tenants(void)
+{
+    unsigned count = 0;
+    pthread_mutex_lock(&tracker.lock);
+    for (unsigned i = 0; i < TENANTS; i++) {
+        count += is_tenant_heard[i];
+    }
+    pthread_mutex_unlock(&tracker.lock);
+    return count;
+}
+
+/* The finds run on the loop thread, so that all their queries wait for it at once. */
+static void thousand_tenants_that_asked_once_are_repeated_beside_the_plain_query(void)
+{
+    struct job job = {.run = ask_for_tenants_on_the_loop};
+    qvt_client *client = connect_and_watch();
+    loop_post(&client->loop, &job);
+    virtual_time_sleep(11 * MINUTE_MS);
+
+    CU_ASSERT_TRUE(has(hear_for(MINUTE_MS / 2), "[Order 5.0.0 - - 0 idle]"));
+    EXPECT_EQUAL(count_heard_tenants(), TENANTS);
+    qvt_client_free(client);
+}
+
+static void finds_and_picks_of_a_thousand_tenants_are_prepared(void)
+{
+    qvt_client *client = connect_and_watch();
+    (void)ask_for_tenants(client);
+    virtual_time_sleep(SECOND_MS);
+    EXPECT_EQUAL(ask_for_tenants(client), 2 * TENANTS);
     qvt_client_free(client);
 }
 
@@ -426,6 +498,8 @@ SUITE_MAIN("client/lib/demand", SUITE_CASE(new_query_is_reported_within_a_second
            SUITE_CASE(only_plain_finds_without_an_id_are_without_actor),
            SUITE_CASE(query_is_repeated_after_the_cache_has_forgotten_it),
            SUITE_CASE(eight_newest_queries_are_repeated), SUITE_CASE(callers_of_one_query_displace_no_other_query),
+           SUITE_CASE(thousand_tenants_that_asked_once_are_repeated_beside_the_plain_query),
+           SUITE_CASE(finds_and_picks_of_a_thousand_tenants_are_prepared),
            SUITE_CASE(query_of_a_lost_report_is_repeated_on_the_next_stream),
            SUITE_CASE(client_without_a_cache_repeats_its_queries),
            SUITE_CASE(linearizable_query_is_repeated_before_and_after_the_cache_watches),
