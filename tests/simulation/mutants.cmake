@@ -202,9 +202,9 @@ qvt_mutant(winner_serves_nobody server/control/callers/needs.c
 qvt_mutant(routes_ignore_labels server/api/find/routes.c
     "query.n_labels = request->n_labels"
     "query.n_labels = 0" --groups)
-qvt_mutant(labels_need_no_build server/mirror/rollouts/type_offers.c
-    "&& type_offer_next_silo(offer, query->labels, &cursor) != NULL"
-    "&& type_offer_next_silo(offer, NULL, &cursor) != NULL" --groups)
+qvt_mutant(labels_need_no_build server/control/callers/needs.c
+    "if (!type_offer_serves(offers, offer, &parsed_query.query))"
+    "parsed_query.query.labels = NULL; if (!type_offer_serves(offers, offer, &parsed_query.query))" --groups)
 qvt_mutant(labeled_load_unlimited common/rules/group_load.c
     "!has_slot(entry->kept, entry, query->slot)"
     "false" --groups)
