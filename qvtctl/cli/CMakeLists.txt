@@ -6,6 +6,7 @@ target_sources(qvtctl_parts PRIVATE
     document.c
     failover.c
     flags.c
+    label_flag.c
     harm.c
     host_port.c
     library.c

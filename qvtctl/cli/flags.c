@@ -19,6 +19,7 @@
 #include "base/typos.h"
 #include "base/utf8.h"
 #include "qvtctl/cli/command.h"
+#include "qvtctl/cli/label_flag.h"
 #include "qvtctl/cli/output/show.h"
 #include "qvtctl/cli/request.h"
 #include "json/value.h"
@@ -304,6 +305,9 @@ static bool set_flag(struct flag_parse *parse, const struct flag *flag, void *op
     }
 
     if (!field.is_repeated && !record_given_flag(parse, flag, text == NULL ? "true" : text)) {
+        return false;
+    }
+    if (strcmp(flag->name, "--label") == 0 && !label_flag_check(parse, flag, text)) {
         return false;
     }
     if (!value_read(parse, flag, field, text)) {

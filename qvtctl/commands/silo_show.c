@@ -391,18 +391,9 @@ enum exit_code silo_show_list(struct session *session, const list_silos_response
     return code;
 }
 
-/* Warns of a Kubernetes selector. It is a valid label, because a label may hold any character, but no silo has it. */
 static enum exit_code run_list(const struct invocation *invocation)
 {
     const list_silos_request *request = (const void *)invocation->request;
-    for (size_t i = 0; i < request->n_labels; i++) {
-        const char *label = request->labels[i], *comma = strchr(label, ',');
-        if (strstr(label, "!=") != NULL || strstr(label, "==") != NULL ||
-            (comma != NULL && strchr(comma, '=') != NULL)) {
-            report_notice("warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
-        }
-    }
-
     struct session session;
     EXIT_TRY(session_open(&session, invocation->settings));
     list_session = &session;

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "qvtctl/cli/label_flag.h"
+#include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/silo_label.h"
 #include "qvtctl/commands/all.h"
 #include "qvtctl/commands/policy_effect.h"
@@ -229,6 +231,21 @@ void undo_scheduling(struct shell_line *line, struct session *session, const ass
     bring_scheduling_back(line, &changed);
 }
 
+/* qvtctl would refuse the whole command for a label that looks like several. */
+static void add_label(struct shell_line *line, const char *key, const char *value)
+{
+    const size_t size = strlen(key) + sizeof "=" + strlen(value);
+    char *label = command_alloc(line->memory, size);
+    (void)snprintf(label, size, "%s=%s", key, value);
+    if (label_flag_joins_labels(label)) {
+        report_notice("warning: only a request over HTTP or gRPC can set the label '%s' again", label);
+        return;
+    }
+
+    shell_line_add_word(line, "--label");
+    shell_line_add_word(line, label);
+}
+
 void undo_labels(struct shell_line *line, const silo_info_message *before, const silo_info_message *after)
 {
     shell_line_add_command(line, (struct advice){"silo update", .arguments = {qvt_slice_text(before->silo_id)}});
@@ -236,11 +253,7 @@ void undo_labels(struct shell_line *line, const silo_info_message *before, const
         const char *key = before->labels[i]->key, *value = before->labels[i]->value;
         const char *new_value = silo_label_value(after, key);
         if (new_value == NULL || strcmp(new_value, value) != 0) {
-            const size_t size = strlen(key) + sizeof "=" + strlen(value);
-            char *label = command_alloc(line->memory, size);
-            (void)snprintf(label, size, "%s=%s", key, value);
-            shell_line_add_word(line, "--label");
-            shell_line_add_word(line, label);
+            add_label(line, key, value);
         }
     }
 

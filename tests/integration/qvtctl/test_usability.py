@@ -175,11 +175,6 @@ class Lists(QvtctlTestCase):
         shown = self.on_terminal(200, "status", "--cluster", "defualt", hints=True)
         self.assertRegex(shown, r"\Aqvtctl: warning: the cluster 'defualt' does not exist yet.*\n\Z")
 
-    def test_a_selector_of_kubernetes_gets_a_warning(self):
-        for label in ("a=b,c=d", "a!=b", "a==b"):
-            self.assertIn("no selector", qvtctl("silo", "list", "-l", label, server=self.server)[2])
-        self.assertEqual("", qvtctl("silo", "list", "-l", "a=b,c", server=self.server)[2])
-
     def test_a_watched_list_says_when_the_tracker_is_away(self):
         command = [harness.QVTCTL, "silo", "list", "-w", "--endpoint", self.server.grpc]
         lines = harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
