@@ -178,7 +178,7 @@ groups:
         expr: max by (cluster, severity) (qvt_problems{kind="SILO_FAILS"}) > 0
         for: 1m
         annotations:
-          summary: "{{ $value }} silos of {{ $labels.cluster }} serve no call, while other silos of their builds work"
+          summary: "{{ $value }} silos of {{ $labels.cluster }} fail their calls, unlike the other silos of their builds"
           description: qvtctl status --cluster {{ $labels.cluster }} names them, and says whether a drain is safe.
       - alert: QvtDrainTimedOut
         expr: max by (cluster) (qvt_problems{kind="DRAIN_STUCK"}) > 0

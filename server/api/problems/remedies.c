@@ -1,5 +1,7 @@
 /* Decides which commands the status may advise for a silo. A user may run all commands of one status, so they must be
  * safe together, and none may undo another. */
+#include <stdlib.h>
+
 #include "base/minmax.h"
 #include "rules/rollouts/rollout.h"
 #include "server/api/find/demand.h"
@@ -47,6 +49,7 @@ void remedies_deinit(struct remedies *remedies)
     table_deinit(&remedies->unwanted);
     table_deinit(&remedies->originals);
     table_deinit(&remedies->missed);
+    table_release_all(&remedies->culprits, free);
 }
 
 static bool is_service_marked(const struct problems *problems, const struct table *marks, const struct silo_view *silo)

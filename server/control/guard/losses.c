@@ -14,14 +14,21 @@ struct loss_sum {
     struct minute_counts counts;
     const struct silo_view *worst; /* the silo with the most lost calls; NULL: none has lost any */
     struct minute_counts of_worst;
+    uint32_t answering; /* how many of the silos should answer */
 };
 
-static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
+struct loss_sums {
+    struct loss_sum unexplained; /* without the silos that drain, or that have a problem of their own */
+    struct loss_sum living;
+};
+
+static void join_sum(struct loss_sum *sum, const struct loss_sum *more)
 {
     sum->counts.ok += more->counts.ok;
     sum->counts.failed += more->counts.failed;
     sum->counts.unanswered += more->counts.unanswered;
     sum->counts.silences += more->counts.silences;
+    sum->answering += more->answering;
 
     if (losses_count_lost(&more->of_worst) > losses_count_lost(&sum->of_worst)) {
         sum->worst = more->worst;
@@ -29,11 +36,17 @@ static void join_sums(struct loss_sum *sum, const struct loss_sum *more)
     }
 }
 
+static void join_sums(struct loss_sums *sums, const struct loss_sums *more)
+{
+    join_sum(&sums->unexplained, &more->unexplained);
+    join_sum(&sums->living, &more->living);
+}
+
 struct silo_search {
     const struct failing_silos *failing;
     uint64_t build_key; /* 0: silos of any build count */
     int64_t now_us;
-    struct loss_sum sum;
+    struct loss_sums sums;
 };
 
 static struct silo_search begin_search(const struct failing_silos *failing, uint64_t build_key)
@@ -46,25 +59,39 @@ static void add_silo(void *data, const struct silo_view *silo)
 {
     struct silo_search *search = data;
     const bool is_of_build = search->build_key == 0 || mirror_silo_build_key(silo) == search->build_key;
-    if (!is_of_build || !silo_should_answer(silo) || failing_silos_find(search->failing, silo) != NULL) {
+    if (!is_of_build || !silo_lives(silo)) {
         return;
     }
 
     const struct minute_counts counts = silo_calls_of_minute(search->failing->calls, silo, search->now_us);
-    join_sums(&search->sum, &(struct loss_sum){.counts = counts, .worst = silo, .of_worst = counts});
+    const struct loss_sum sum = {
+        .counts = counts, .worst = silo, .of_worst = counts, .answering = silo_should_answer(silo)};
+    join_sum(&search->sums.living, &sum);
+    if (silo_should_answer(silo) && failing_silos_find(search->failing, silo) == NULL) {
+        join_sum(&search->sums.unexplained, &sum);
+    }
 }
 
-static const struct silo_view *find_named_silo(const struct loss_sum *sum)
+static struct lossy_silo find_lossy_silo(const struct loss_sum *sum)
 {
     const uint64_t lost = losses_count_lost(&sum->of_worst), calls = losses_count_all(&sum->of_worst);
     const uint64_t others_lost = losses_count_lost(&sum->counts) - lost;
     const uint64_t others_calls = losses_count_all(&sum->counts) - calls;
-    if (lost <= others_lost || others_calls == 0) {
-        return NULL;
+    if (lost <= others_lost || sum->answering == (uint32_t)silo_should_answer(sum->worst)) {
+        return (struct lossy_silo){.silo = NULL};
     }
 
-    const double rate = (double)lost / (double)calls, others_rate = (double)others_lost / (double)others_calls;
-    return rate >= NAMED_RATE_FACTOR * others_rate ? sum->worst : NULL;
+    const double rate = (double)lost / (double)calls;
+    if (others_calls > 0 && rate < NAMED_RATE_FACTOR * ((double)others_lost / (double)others_calls)) {
+        return (struct lossy_silo){.silo = NULL};
+    }
+    return (struct lossy_silo){sum->worst, sum->of_worst, .are_others_idle = others_calls == 0};
+}
+
+static struct build_losses read_sums(const struct loss_sums *sums)
+{
+    return (struct build_losses){sums->unexplained.counts, find_lossy_silo(&sums->unexplained).silo,
+                                 find_lossy_silo(&sums->living)};
 }
 
 static const struct mirror *mirror_of(const struct failing_silos *failing)
@@ -77,20 +104,20 @@ struct build_losses losses_of_build(const struct failing_silos *failing, const s
 {
     struct silo_search search = begin_search(failing, build_key);
     mirror_visit_service_silos(mirror_of(failing), service, add_silo, &search);
-    return (struct build_losses){search.sum.counts, find_named_silo(&search.sum)};
+    return read_sums(&search.sums);
 }
 
 /* ---- sums for actor types without a service ---- */
 
 struct set_losses {
     const struct version_set *set;
-    struct loss_sum sum;
+    struct loss_sums sums;
 };
 
 struct set_search {
     const struct failing_silos *failing;
     struct shared_losses *shared;
-    struct loss_sum sum;
+    struct loss_sums sums;
 };
 
 static bool has_set(const void *losses, const void *set)
@@ -99,7 +126,7 @@ static bool has_set(const void *losses, const void *set)
 }
 
 /* Without memory, the next type sums the set up again. */
-static void share_sum(struct shared_losses *shared, const struct version_set *set, const struct loss_sum *sum)
+static void share_sums(struct shared_losses *shared, const struct version_set *set, const struct loss_sums *sums)
 {
     struct set_losses *losses = malloc(sizeof *losses);
     if (losses == NULL || table_reserve(&shared->of_sets, 1) != QVT_OK) {
@@ -107,7 +134,7 @@ static void share_sum(struct shared_losses *shared, const struct version_set *se
         return;
     }
 
-    *losses = (struct set_losses){set, *sum};
+    *losses = (struct set_losses){set, *sums};
     table_add(&shared->of_sets, table_hash_number((uintptr_t)set), losses);
 }
 
@@ -117,14 +144,14 @@ static void add_set(void *data, const struct version_set *set)
     const struct set_losses *known =
         table_find(&search->shared->of_sets, table_hash_number((uintptr_t)set), has_set, set);
     if (known != NULL) {
-        join_sums(&search->sum, &known->sum);
+        join_sums(&search->sums, &known->sums);
         return;
     }
 
     struct silo_search of_set = begin_search(search->failing, 0);
     version_set_visit_silos(set, add_silo, &of_set);
-    share_sum(search->shared, set, &of_set.sum);
-    join_sums(&search->sum, &of_set.sum);
+    share_sums(search->shared, set, &of_set.sums);
+    join_sums(&search->sums, &of_set.sums);
 }
 
 /* A silo's counts are those of all its types. Nobody says which type an unanswered call was for, so each type gets a
@@ -147,7 +174,10 @@ struct build_losses losses_of_version(const struct failing_silos *failing, struc
 {
     struct set_search search = {.failing = failing, .shared = shared};
     mirror_visit_version_sets(mirror_of(failing), actor_type, version, add_set, &search);
-    return (struct build_losses){find_part_of_type(&search.sum.counts, type_calls), find_named_silo(&search.sum)};
+
+    struct build_losses losses = read_sums(&search.sums);
+    losses.counts = find_part_of_type(&losses.counts, type_calls);
+    return losses;
 }
 
 void shared_losses_deinit(struct shared_losses *shared)

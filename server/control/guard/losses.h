@@ -18,11 +18,18 @@ static inline uint64_t losses_count_all(const struct minute_counts *counts)
     return counts->ok + losses_count_lost(counts);
 }
 
+/* A silo that has most of a build's losses. It loses calls at three times the rate of the other silos, or these have no
+ * calls. The only silo of a build is never named. */
+struct lossy_silo {
+    const struct silo_view *silo; /* NULL: there is none. Borrowed until the mirror changes */
+    struct minute_counts counts;
+    bool are_others_idle;
+};
+
 struct build_losses {
     struct minute_counts counts;
-    /* The silo that has most of the losses, at three times the rate of the others. NULL: there is none. Borrowed until
-     * the mirror changes. */
-    const struct silo_view *silo;
+    const struct silo_view *silo; /* the lossy_silo among the silos of `counts`, or NULL */
+    struct lossy_silo of_living;  /* the same among all living silos, also those that the sums leave out */
 };
 
 struct build_losses losses_of_build(const struct failing_silos *failing, const struct mirror_service *service,

@@ -72,7 +72,7 @@ static void silo_is_named_if_it_has_most_losses_at_three_times_the_rate(void)
         {{112, 112, 81}, {16, 16, 47}, NULL}, /* its rate is a little too low */
         {{800, 80, 80}, {200, 20, 20}, NULL}, /* it only has more calls */
         {{10, 990, 990}, {20, 10, 10}, NULL}, /* it has only half of the losses */
-        {{50, 0, 0}, {50, 0, 0}, NULL},       /* the others have no rate */
+        {{50, 0, 0}, {50, 0, 0}, "a"},        /* the others have no calls */
     };
 
     FOR_EACH_ROW(i, rows) {
@@ -85,6 +85,19 @@ static void silo_is_named_if_it_has_most_losses_at_three_times_the_rate(void)
         EXPECT_EQUAL(find_losses(&ALL_CALLS).silo == expected, true);
         tear_down();
     }
+}
+
+static void only_silo_of_a_build_is_not_named(void)
+{
+    set_up();
+    for (int seconds = 0; seconds < 40; seconds += 5) {
+        world_advance_ms(&world, 5000);
+        report("a", 0, 100);
+    }
+
+    CU_ASSERT_FALSE(silo_should_answer(world_silo(&world, "b")));
+    CU_ASSERT_PTR_NULL(find_losses(&ALL_CALLS).of_living.silo);
+    tear_down();
 }
 
 static void losses_are_forgotten_after_a_minute(void)
@@ -120,6 +133,7 @@ static void silo_with_a_problem_of_its_own_is_left_out(void)
 
     CU_ASSERT_PTR_NOT_NULL(failing_silos_find(&failing, world_silo(&world, "a")));
     EXPECT_EQUAL(find_losses(&ALL_CALLS).counts.failed, 8);
+    CU_ASSERT_PTR_EQUAL(find_losses(&ALL_CALLS).of_living.silo, world_silo(&world, "a"));
     tear_down();
 }
 
@@ -187,7 +201,8 @@ static void warning_that_nobody_asks_about_is_forgotten(void)
 }
 
 SUITE_MAIN("server/control/losses", SUITE_CASE(silo_is_named_if_it_has_most_losses_at_three_times_the_rate),
-           SUITE_CASE(losses_are_forgotten_after_a_minute), SUITE_CASE(silo_with_a_problem_of_its_own_is_left_out),
+           SUITE_CASE(only_silo_of_a_build_is_not_named), SUITE_CASE(losses_are_forgotten_after_a_minute),
+           SUITE_CASE(silo_with_a_problem_of_its_own_is_left_out),
            SUITE_CASE(type_gets_its_part_of_the_calls_of_its_silos),
            SUITE_CASE(warning_needs_20_lost_calls_and_a_tenth), SUITE_CASE(warning_ends_at_half_the_losses),
            SUITE_CASE(warning_that_nobody_asks_about_is_forgotten))
