@@ -13,6 +13,9 @@ struct needed_wait {
  * so that the user need not wait for the last step to learn it. */
 void needed_announce(struct release *release);
 
+/* Call it after each poll. If the need that needed_announce has named is over, it says so. */
+void needed_take_back(struct release *release);
+
 /* Call it after each poll that shows the need. False: the need may end soon, so poll again. True: the release leaves
  * the build running, and this has told the user why. */
 bool needed_is_lasting(struct release *release, const char *build, const build_need_message *need,

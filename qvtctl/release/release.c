@@ -16,6 +16,7 @@
 #include "qvtctl/cli/output/report.h"
 #include "qvtctl/cli/own_advice.h"
 #include "qvtctl/cli/silo_build.h"
+#include "qvtctl/release/needed.h"
 #include "qvtctl/release/trial/trial.h"
 #include "quark/version/v1/silo.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
@@ -130,6 +131,7 @@ qvt_status release_poll_once(struct release *release)
     release->silo_count = 0;
     QVT_TRY(rollout_waiter_poll(&release->waiter, &release->observed));
     trial_take_token(release);
+    needed_take_back(release);
 
     const struct build_state own = release_find_build(release, release->build);
     release->has_had_silo |= own.record != NULL;

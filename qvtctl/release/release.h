@@ -93,7 +93,7 @@ struct release {
     bool is_repeated;  /* an earlier release has made the build current, and has finished its work */
     bool changes_size; /* set by a platform that adds silos to the build, or removes some */
     bool waits_for_paused_rollout; /* the build is old, and its rollout would replace a paused one */
-    bool has_printed_need;
+    uint64_t announced_need;       /* the key of the build that the release has said will stay; 0: none */
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];
     int64_t poll_retried_ms; /* when an outage of the tracker last made release_poll try again; 0: never */
