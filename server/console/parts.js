@@ -32,7 +32,7 @@ const REASONS = {
   labels: 'It lacks a label that the caller asks for.',
   'unknown type': 'No silo has this type.', 'no compatible version': 'No silo has a version that the policy accepts for this caller.',
   'all draining': 'All silos with a compatible version are draining.', 'all staged': 'All silos with a compatible version are staged.',
-  'all dead': 'All silos with a compatible version are dead.', 'none eligible': 'No silo with a compatible version takes new actors.',
+  'all dead': 'All silos with a compatible version are dead.', 'none eligible': 'The silos that could serve it are cordoned or not active.',
   'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',
   'no matching labels': 'No silo with a compatible version has all labels that the caller asks for.',
 };

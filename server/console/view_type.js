@@ -43,10 +43,11 @@ function unservedNotice(type) {
   const unserved = unservedOf(type);
   const { policy } = askPolicy(type).value ?? {};
   const offered = livingVersions(type);
+  const lacksVersion = unserved.some(({ unserved: why }) => ['no compatible version', 'all dead'].includes(words(why)));
   return unserved.length > 0 && h('div.notice.bad.headline', {}, h('h2', {}, `${count(unserved.length, 'caller gets', 'callers get')} no silo`),
     unserved.slice(0, CALLERS_NAMED).map(({ name, entry, labels, unserved: why }) => h('p', {},
       h('strong', {}, name ?? 'An unnamed caller'), ` asks for ${askedFor(entry)}${withLabels(labels)}. ${emptyReason(why)}`)),
-    offered && h('p', {}, offered, policy && ` The policy's mode is ${words(policy.mode)}. ${modeText(policy)}`));
+    offered && h('p', {}, offered, policy && lacksVersion && ` The policy's mode is ${words(policy.mode)}. ${modeText(policy)}`));
 }
 
 /** @param {string} type */

@@ -9,6 +9,7 @@
 #include "protobuf-c/quark/version/v1/policy.aliases.h"
 #include "quark/version/v1/policy.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/empty_reason.h"
 
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room)
 {
@@ -119,13 +120,13 @@ const char *show_labels(char *const *labels, size_t count, char room[SHOW_LABELS
 
 static void append_caller(char *text, size_t size, const caller_message *caller)
 {
-    char room[12], labels[SHOW_LABELS_MAX];
+    char labels[SHOW_LABELS_MAX];
     const char *name = caller->name[0] != '\0' ? caller->name : "unnamed";
     (void)utf8_append(text, size, "%s%s (%" PRIu64, UTF8_SHORT_TEXT(name),
                       show_labels(caller->labels, caller->n_labels, labels), caller->finds);
     if ((int)caller->unserved != EMPTY_REASON_UNSPECIFIED) {
         (void)utf8_append(text, size, ", gets no silo: %s",
-                          show_enum(&quark__version__v1__empty_reason__descriptor, (int)caller->unserved, room));
+                          empty_reason_describe((enum proto_empty_reason)caller->unserved));
     }
     (void)utf8_append(text, size, ")");
 }
@@ -143,7 +144,7 @@ static void append_time(char *text, size_t size, const Google__Protobuf__Timesta
 
 void show_callers(struct text_table *table, caller_message *const *callers, size_t count, bool shows_times)
 {
-    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + SHOW_LABELS_MAX + 128)] = "";
+    char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + SHOW_LABELS_MAX + 160)] = "";
     for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
         (void)utf8_append(text, sizeof text, "%s", i > 0 ? ", " : "");
         append_caller(text, sizeof text, callers[i]);

@@ -88,6 +88,7 @@ scenes({
 
     const type = await open(tracker, '#type?name=Order');
     await see(type, 'painter asks for 1.0.0 with screen. No silo with a compatible version has all labels');
+    await seeNo(type, "The policy's mode");
     await see(card(type, 'Callers in the last 10 minutes'), '1.0.0 with gpu,tier=<b>gold</b>');
     await inspect(type, 'type-labels');
 

@@ -365,7 +365,7 @@ class Records(UpgradeCase):
         self.assertRegex(self.run_ok("versions"), r"(?m)^Order +\(any\) .* any \(1\) at \S+$")
         row, = self.rows(self.run_ok("versions", "--unserved"))
         self.assertEqual("7.0.0", row["VERSION"])
-        self.assertRegex(row["ASKED-BY"], r"^web \(1, gets no silo: NO_COMPATIBLE_VERSION\) at \S+$")
+        self.assertRegex(row["ASKED-BY"], r"^web \(1, gets no silo: no silo has a compatible version\) at \S+$")
         self.assertIn("1 caller gets no silo", self.run_ok("status"))
 
     def test_audit_lists_who_did_what_and_why(self):
