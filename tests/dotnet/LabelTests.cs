@@ -84,7 +84,7 @@ public sealed class LabelTests : TrackerTest
         await Client.PickAsync(Asking("gpu", "tier=gold"));
 
         Assert.Equal(
-            ["gpu,tier=gold", "gpu", ""],
+            ["", "gpu,tier=gold", "gpu"],
             Client.Queries.Idle().Select(count => string.Join(',', count.Labels))
         );
     }

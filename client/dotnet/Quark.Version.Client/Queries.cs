@@ -5,16 +5,13 @@ using Quark.Version.V1;
 namespace Quark.Version.Client;
 
 /// <summary>
-/// Adds the id of this process's silo to its finds, and remembers their newest queries.
+/// Adds the id of this process's silo to its finds, and remembers their queries.
 /// A watch repeats these, so that no release stops the last silo that this process can get.
 /// </summary>
 internal sealed class Queries(string cluster) : Interceptor
 {
-    private const int MostOfType = 8;
-    private const int MostTypes = 4096;
-
     private readonly Lock gate = new();
-    private readonly Dictionary<string, List<DemandCount>> newestFirst = [];
+    private readonly RememberedQueries remembered = new(TimeProvider.System);
     private readonly List<string> siloIds = [];
 
     /// <summary>
@@ -54,15 +51,7 @@ internal sealed class Queries(string cluster) : Interceptor
 
         lock (gate)
         {
-            if (newestFirst.Count < MostTypes)
-            {
-                newestFirst.TryAdd(idle.ActorType, []);
-            }
-            if (newestFirst.TryGetValue(idle.ActorType, out List<DemandCount>? ofType))
-            {
-                IEnumerable<DemandCount> others = ofType.Where(known => !IsSameQuery(known, idle));
-                newestFirst[idle.ActorType] = [idle, .. others.Take(MostOfType - 1)];
-            }
+            remembered.Note(idle);
         }
     }
 
@@ -71,7 +60,7 @@ internal sealed class Queries(string cluster) : Interceptor
     {
         lock (gate)
         {
-            return [.. newestFirst.Values.SelectMany(ofType => ofType).Select(WithSilo)];
+            return [.. remembered.Unexpired().Select(WithSilo)];
         }
     }
 
@@ -133,15 +122,6 @@ internal sealed class Queries(string cluster) : Interceptor
         }
         return query;
     }
-
-    private static bool IsSameQuery(DemandCount a, DemandCount b) =>
-        (a.Version, a.Range, a.Mode, a.HasContractFingerprint, a.ContractFingerprint, a.HasNoOlder, a.NoOlder)
-            == (b.Version, b.Range, b.Mode, b.HasContractFingerprint, b.ContractFingerprint, b.HasNoOlder, b.NoOlder)
-        && HaveSameLabels(a, b);
-
-    /// <summary>The tracker ignores the order of labels, and labels that are repeated.</summary>
-    private static bool HaveSameLabels(DemandCount a, DemandCount b) =>
-        a.Labels.All(b.Labels.Contains) && b.Labels.All(a.Labels.Contains);
 
     /// <summary>Empty if the caller is the silo's id already, or if the process has no silo or several.</summary>
     private string SiloIdBeside(string caller)
