@@ -257,8 +257,27 @@ static void the_past_loses_as_large_a_part_as_the_step(void)
     EXPECT_EQUAL(past.baseline.failed + past.steps.current.failed + past.baseline.buckets[9], 0);
 }
 
-SUITE_MAIN("rules/verdict", SUITE_CASE(the_past_loses_as_large_a_part_as_the_step),
-           SUITE_CASE(fresh_failures_confirm_a_suspicion),
+/* The left-out silos have had all bad calls of the baseline, but the estimate explains only nine tenths of them. */
+static void the_error_of_the_estimate_excuses_no_target(void)
+{
+    const struct verdict_counts part = {.step.current = {.failed = 600, .buckets[9] = 600}};
+    const struct verdict_counts all = {.step.target = {.ok = 200, .buckets[2] = 200},
+                                       .step.current = {.ok = 200, .failed = 600, .buckets = {[2] = 200, [9] = 600}}};
+    struct verdict_counts counts = all;
+    struct comparison_past past = {.baseline = {.ok = 1000, .failed = 2000, .buckets = {[2] = 1000, [9] = 2000}}};
+    verdict_leave_out(&counts, &past, &part);
+    EXPECT_EQUAL(past.baseline.failed + past.baseline.buckets[9], 0);
+    EXPECT_EQUAL(past.baseline.buckets[2], 1000);
+
+    /* No error explains so many failures, so some actors of the other silos have failed before they moved. */
+    counts = all;
+    past.baseline = (struct comparison_calls){.ok = 300, .failed = 2700};
+    verdict_leave_out(&counts, &past, &part);
+    EXPECT_EQUAL(past.baseline.failed, 2700 - 1800 - 1800 / 4);
+}
+
+SUITE_MAIN("rules/verdict", SUITE_CASE(the_error_of_the_estimate_excuses_no_target),
+           SUITE_CASE(the_past_loses_as_large_a_part_as_the_step), SUITE_CASE(fresh_failures_confirm_a_suspicion),
            SUITE_CASE(good_fresh_calls_clear_a_suspicion_after_three_reports),
            SUITE_CASE(end_of_a_short_trouble_does_not_confirm_a_suspicion),
            SUITE_CASE(frequent_reports_confirm_a_suspicion_without_grace),
