@@ -10,7 +10,7 @@
 
 enum { CALL_TIMEOUT_US = 700000, LOOK_EVERY_US = 2000000, USUAL_PAUSE_US = 4000000, BUSY_PAUSE_US = 200000 };
 
-/* A bad build fails this part of its calls. That is less than the part that the tenant's calls have on the old build. */
+/* A bad build fails this part of its calls. The tenant's calls are a larger part of all calls. */
 #define BAD_FAILURE_RATE 0.2
 
 static const struct {

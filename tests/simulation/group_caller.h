@@ -1,5 +1,5 @@
-/* The callers of a story of --groups. Each steadily asks for one group of silos. It sends the finds of a version_caller,
- * so that trackers know it. It also looks at the routes of its group, and sends its calls along them. */
+/* The callers of a story of --groups. Each steadily asks for one group of silos. It sends the finds
+ * of a version_caller, so that trackers know it. It also looks at its routes, and sends its calls along them. */
 #ifndef QVT_TESTS_SIMULATION_GROUP_CALLER_H
 #define QVT_TESTS_SIMULATION_GROUP_CALLER_H
 

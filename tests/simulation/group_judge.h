@@ -1,5 +1,6 @@
-/* Checks that each group of silos is released as safely as a whole service, in a story of --groups. A group is the silos
- * that a caller chooses by labels or by its zone. service_judge and need_judge check these stories too. */
+/* Checks that each group of silos is released as safely as a whole service, in a story of --groups.
+ * A group is the silos that a caller chooses by labels or by its zone.
+ * service_judge and need_judge check these stories too. */
 #ifndef QVT_TESTS_SIMULATION_GROUP_JUDGE_H
 #define QVT_TESTS_SIMULATION_GROUP_JUDGE_H
 

@@ -221,8 +221,8 @@ void group_release_turn(struct group_release *release)
     delete_old_pods_if_stalled(release);
     accept_completed_build(team);
 
-    const bool has_begun = team->deploys_us != INT64_MAX;
-    if (!has_begun || deployment_has_other_images(&team->deployment) || team_find_open_rollout(team) != NULL) {
+    const bool may_deploy = team->deploys_us != INT64_MAX && team_standby_has_service(team);
+    if (!may_deploy || deployment_has_other_images(&team->deployment) || team_find_open_rollout(team) != NULL) {
         release->deploys_us = now(release) + REST_US;
     } else if (team->builds <= RELEASES && release->deploys_us <= now(release) && is_at_rest(release)) {
         deploy_next_build(release);

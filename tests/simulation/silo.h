@@ -51,8 +51,8 @@ void silo_init_in_pod(struct silo *silo, struct world *world, unsigned number, u
 /* Starts a new process, which registers at once. The silo must be down. */
 void silo_start(struct silo *silo);
 
-/* Lets the process register again, with its current labels. Does nothing unless the silo is registered, runs, and has no
- * write in progress. */
+/* Lets the process register again, with its current labels. Does nothing unless the silo is registered, runs, and has
+ * no write in progress. */
 void silo_register_again(struct silo *silo);
 
 /* Ends the process without unregistering it. Unless the silo is in a pod, it restarts after down_us. */

@@ -339,7 +339,7 @@ static void react_to_release_state(struct team *team, const service_message *ser
     }
 }
 
-static bool standby_has_service(const struct team *team)
+bool team_standby_has_service(const struct team *team)
 {
     const struct store_node *standby = &team->world->store.standby;
     for (size_t i = 0; i < standby->record_count; i++) {
@@ -360,7 +360,7 @@ static void take_next_action(struct team *team)
     if (store_model_find_record(&team->world->store, RECORD_KIND_POLICY, qvt_slice_text(team->service)) == NULL) {
         send_request(team, args_with_steps(team, CALL_SET_POLICY));
     } else if (team->deploys_us == INT64_MAX) {
-        team->deploys_us = team_is_done(team) && standby_has_service(team) ? now(team) : INT64_MAX;
+        team->deploys_us = team_is_done(team) && team_standby_has_service(team) ? now(team) : INT64_MAX;
     } else if (team->deploys_us <= now(team) && !team->world->faults_are_over && !team->world->has_groups) {
         deploy_random_build(team);
     } else if (service != NULL) {

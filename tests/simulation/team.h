@@ -74,6 +74,9 @@ void team_end(struct team *team);
 /* Returns whether all pods have the team's last build and are ready, and that build is current. */
 bool team_is_done(const struct team *team);
 
+/* Returns whether the store's standby has the service. A fail-over then cannot lose which build was the first. */
+bool team_standby_has_service(const struct team *team);
+
 /* These functions return the team's service and its open rollout, or NULL if the store has none. The result is valid
  * until the store changes. */
 const service_message *team_find_service(const struct team *team);
