@@ -305,6 +305,17 @@ static void check_completion(struct group_judge *judge, unsigned build)
 
 /* ---- the guard ---- */
 
+/* A tracker that has just started may count a report of the tenant's silo before it knows the tenant's caller. */
+static bool has_new_tracker(const struct world *world)
+{
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        if (world->trackers[i].started_us > world->timeline.now_us - LEARN_US) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns whether the target is bad, and trackers must see that in spite of the tenant's failing calls. For that,
  * only the current build may have the tenant's label, and it needs a silo without labels for the comparison. */
 static bool must_see_flaw(const struct group_judge *judge, const rollout_message *rollout)
@@ -390,7 +401,7 @@ void group_judge_turn(struct group_judge *judge)
     if (rollout != NULL) {
         note_tested_time(judge, rollout);
     }
-    if (rollout == NULL || !must_see_flaw(judge, rollout)) {
+    if (rollout == NULL || has_new_tracker(judge->world) || !must_see_flaw(judge, rollout)) {
         judge->unfair_us = now(judge);
     }
     judge->turn_us = now(judge);
