@@ -8,23 +8,7 @@
 #include "base/wire_list.h"
 #include "base/wire_write.h"
 #include "quark/version/v1/silo.fields.h"
-
-struct label {
-    qvt_slice key;
-    qvt_slice value;
-    bool has_value;
-};
-
-static struct label split_label(qvt_slice text)
-{
-    const uint8_t *equals = text.len == 0 ? NULL : memchr(text.data, '=', text.len);
-    if (equals == NULL) {
-        return (struct label){.key = text};
-    }
-
-    const size_t key_len = (size_t)(equals - text.data);
-    return (struct label){qvt_slice_make(text.data, key_len), qvt_slice_make(equals + 1, text.len - key_len - 1), true};
-}
+#include "rules/label.h"
 
 /* Reads the first entry of *rest, and removes it. False: none is left. */
 static bool next_label(qvt_slice *rest, struct label *out)
@@ -56,7 +40,7 @@ static void add_label(struct label_bloom *bloom, const struct label *label)
 
 void label_bloom_add(struct label_bloom *bloom, qvt_slice label)
 {
-    const struct label parts = split_label(label);
+    const struct label parts = label_split(label);
     add_label(bloom, &parts);
 }
 
@@ -85,7 +69,7 @@ bool silo_labels_find(const struct silo_labels *labels, qvt_slice key, qvt_slice
 
 bool silo_labels_have(const struct silo_labels *labels, qvt_slice label)
 {
-    const struct label wanted = split_label(label);
+    const struct label wanted = label_split(label);
     qvt_slice value;
     return silo_labels_find(labels, wanted.key, &value) && (!wanted.has_value || qvt_slice_equal(value, wanted.value));
 }

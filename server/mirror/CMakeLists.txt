@@ -6,6 +6,8 @@ qvt_library(qvt_mirror
         conflict.c
         contracts.c
         find.c
+        label_counts.c
+        label_index.c
         many.c
         mirror.c
         policy.c
@@ -13,6 +15,7 @@ qvt_library(qvt_mirror
         requests.c
         silo.c
         silo_order.c
+        touched_labels.c
         touched_types.c
         version_set.c
         drains/drain.c

@@ -132,10 +132,35 @@ static void install_type_state(struct mirror *mirror, struct pending_put *put)
     put->record->type_state = put->type_state;
 }
 
+static const struct placement_state *placement_of(const struct type_state *state)
+{
+    return state == NULL ? NULL : &state->view.placement;
+}
+
+/* Tells the parts that know labels that the record is about to change. `put` has no value if the record is deleted. */
+static void note_for_labels(struct mirror *mirror, const struct record *record, const struct pending_put *put)
+{
+    switch (record->kind) {
+    case RECORD_KIND_SILO:
+        label_counts_clear(&mirror->label_counts);
+        touched_labels_add_silo(mirror, record->silo, put->silo);
+        break;
+    case RECORD_KIND_DRAIN: label_counts_clear(&mirror->label_counts); break;
+    case RECORD_KIND_SERVICE: touched_labels_add_service(mirror, record->service, put->service); break;
+    case RECORD_KIND_ACTOR_TYPE:
+        touched_labels_add_state(mirror, placement_of(record->type_state), placement_of(put->type_state));
+        break;
+    case RECORD_KIND_POLICY:
+    case RECORD_KIND_HOMES: touched_labels_add_all(&mirror->touched_labels); break;
+    default: break;
+    }
+}
+
 static void install_put(struct mirror *mirror, struct pending_put *put)
 {
     struct record *record = put->record;
     record->pending = false;
+    note_for_labels(mirror, record, put);
 
     /* Each kind has its own indexes and counts. */
     if (put->silo != NULL) {
@@ -168,6 +193,7 @@ static void install_put(struct mirror *mirror, struct pending_put *put)
 
 static void install_delete(struct mirror *mirror, struct record *record)
 {
+    note_for_labels(mirror, record, &(struct pending_put){.record = NULL});
     if (record->silo != NULL) {
         silo_remove(mirror, record->silo);
     } else if (record->policy != NULL) {
@@ -268,6 +294,7 @@ static void notify_listener(const struct mirror *mirror, const struct change *ch
 /* The second phase, which cannot fail. */
 static void install_change(struct mirror *mirror, const struct change *change, struct prepared_change *prepared)
 {
+    touched_labels_begin(&mirror->touched_labels);
     for (size_t i = 0; i < change->put_count; i++) {
         notify_listener(mirror, change, prepared->puts[i].record->silo, prepared->puts[i].silo);
         install_put(mirror, &prepared->puts[i]);

@@ -31,6 +31,7 @@ qvt_status mirror_new(struct mirror **out, const struct cluster_limits *limits)
     list_init(&mirror->retired);
     list_init(&mirror->dead);
     list_init(&mirror->dead_cordoned);
+    label_counts_init(&mirror->label_counts, mirror);
 
     *out = mirror;
     return QVT_OK;
@@ -83,6 +84,7 @@ void mirror_free(struct mirror *mirror)
     silo_order_deinit(&mirror->everyone);
     history_deinit(&mirror->history);
     requests_deinit(&mirror->requests);
+    label_counts_deinit(&mirror->label_counts);
     version_index_deinit(&mirror->index);
     table_deinit(&mirror->table);
     table_deinit(&mirror->incarnations);

@@ -8,8 +8,10 @@
 
 #include "base/list.h"
 #include "server/mirror/audit.h"
+#include "server/mirror/label_counts.h"
 #include "server/mirror/mirror.h"
 #include "server/mirror/requests.h"
+#include "server/mirror/touched_labels.h"
 #include "server/mirror/version_set.h"
 #include "server/record/history.h"
 #include "server/record/table.h"
@@ -135,6 +137,8 @@ struct mirror {
     uint32_t home_blocks;      /* the same for records of homes */
     uint64_t dead_bytes;       /* the size of the records in `dead` */
     uint64_t bytes_by_kind[RECORD_KIND_ARRAY_SIZE]; /* as image_memory_bytes counts; 0 has the unknown kinds */
+    struct label_counts label_counts;
+    struct touched_labels touched_labels;
 };
 
 /* ---- records.c ---- */

@@ -3,10 +3,10 @@
  * Silos with equal versions share one set, unless they belong to different services or builds. version_set_reserve
  * finds the set of a silo or makes it, and reserves room for one more member. The silo joins when its change is
  * committed. A set is freed with its last member, and a type or a version with its last set. A large set also sorts its
- * members into groups, for finds.
+ * members into groups, for finds, and indexes their labels.
  *
  * Reserving fails with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. The index is then as before. If
- * there is no memory for groups, the set does without them, and finds are only slower. */
+ * there is no memory for groups or labels, the set does without them, and reads are only slower. */
 #include "server/mirror/version_set.h"
 
 #include <stdlib.h>
@@ -136,6 +136,48 @@ static void silo_groups_renew(struct silo_groups *groups, const struct silo_entr
         silo_groups_leave(groups, old);
         add_to_groups(groups, &silo, 1);
     }
+}
+
+/* ---- the labels of a set ---- */
+
+static const struct silo_labels *labels_at(const struct version_set *set, uint32_t position)
+{
+    return &set->members[position]->view.traits.labels;
+}
+
+static void index_labels(struct version_set *set, uint32_t position)
+{
+    label_index_add(&set->labels, labels_at(set, position), position, set->member_count);
+}
+
+static void unindex_labels(struct version_set *set, uint32_t position)
+{
+    label_index_remove(&set->labels, labels_at(set, position), position);
+}
+
+/* An index that was given up is begun again when the number of members has doubled. */
+static void index_last_member(struct version_set *set)
+{
+    const uint32_t count = set->member_count;
+    const bool begins = !set->labels.is_kept && count >= LABEL_INDEX_SILOS_MIN && (count & (count - 1)) == 0;
+    set->labels.is_kept |= begins;
+    for (uint32_t i = begins ? 0 : count - 1; set->labels.is_kept && i < count; i++) {
+        index_labels(set, i);
+    }
+}
+
+const struct silo_view *version_set_next_labeled(const struct version_set *set, const struct label_filter *labels,
+                                                 uint32_t *cursor)
+{
+    const qvt_slice text = labels == NULL ? qvt_slice_make(NULL, 0) : label_filter_text(labels);
+    const struct label_candidates candidates = label_index_find(&set->labels, text, set->member_count);
+    while (*cursor < candidates.count) {
+        const struct silo_view *silo = &set->members[label_candidate(candidates, (*cursor)++)]->view;
+        if (label_filter_matches(labels, &silo->traits.labels)) {
+            return silo;
+        }
+    }
+    return NULL;
 }
 
 /* ---- versions, types and sets ---- */
@@ -444,6 +486,7 @@ static void free_set(struct version_index *index, struct version_set *set)
         remove_type(index, &set->types[i]);
     }
     silo_groups_deinit(&set->groups);
+    label_index_deinit(&set->labels);
     free(set->members);
     free(set);
 }
@@ -561,6 +604,7 @@ uint32_t version_set_join(struct version_set *set, struct silo_entry *silo)
     QVT_ASSERT(set->reserved > 0);
     set->reserved--;
     set->members[set->member_count++] = silo;
+    index_last_member(set);
     return set->member_count - 1;
 }
 
@@ -574,16 +618,27 @@ void version_set_update_running(const struct version_set *set)
 void version_set_renew(struct version_set *set, uint32_t position, struct silo_entry *silo)
 {
     silo_groups_renew(&set->groups, set->members[position], silo);
+    if (qvt_slice_equal(labels_at(set, position)->encoded, silo->view.traits.labels.encoded)) {
+        set->members[position] = silo;
+        return;
+    }
+
+    unindex_labels(set, position);
     set->members[position] = silo;
+    index_labels(set, position);
 }
 
 struct silo_entry *version_set_leave(struct version_index *index, struct version_set *set, uint32_t position)
 {
     silo_groups_leave(&set->groups, set->members[position]);
+    unindex_labels(set, position);
+
     struct silo_entry *last = set->members[--set->member_count];
     bool moves = position != set->member_count;
     if (moves) {
+        unindex_labels(set, set->member_count);
         set->members[position] = last;
+        index_labels(set, position);
     }
     free_set_if_unused(index, set);
     return moves ? last : NULL;

@@ -8,6 +8,7 @@
 #include "rules/placement.h"
 #include "rules/rollouts/builds.h"
 #include "rules/semver.h"
+#include "server/mirror/label_index.h"
 #include "server/mirror/mirror.h"
 #include "server/mirror/silo_order.h"
 #include "server/record/silo_view.h"
@@ -97,6 +98,7 @@ struct version_set {
     uint64_t judged_for; /* identifies the rollout for which rollout_silos.c has cached has_required_types */
     bool has_required_types;
     struct silo_groups groups; /* the members, grouped for finds */
+    struct label_index labels; /* of the members */
     uint32_t type_count;
     struct set_type types[];
 };
@@ -138,6 +140,11 @@ void version_set_renew(struct version_set *set, uint32_t position, struct silo_e
 
 /* Takes the member at `position` out; returns the silo that moves there instead, or NULL. */
 struct silo_entry *version_set_leave(struct version_index *index, struct version_set *set, uint32_t position);
+
+/* Returns the next member that has the labels, or NULL. Start with 0. `labels` may be NULL. In a large set, all calls
+ * together look only at the members with the rarest of these labels. */
+const struct silo_view *version_set_next_labeled(const struct version_set *set, const struct label_filter *labels,
+                                                 uint32_t *cursor);
 
 /* A family is the sets of one service. If `service` is empty, it is the sets without a service that have this key.
  * These two functions return them one after the other, and then NULL. */

@@ -95,6 +95,8 @@ MAY_INCLUDE_FEATURES = {
     "server/mirror/contracts.c": ["rollouts"],
     "server/mirror/contracts.h": ["rollouts"],
     "server/mirror/invariants.c": ["rollouts"],
+    "server/mirror/label_counts.c": ["drains"],
+    "server/mirror/touched_labels.c": ["rollouts"],
     "server/mirror/touched_types.c": ["rollouts"],
     "server/mirror/version_set.h": ["rollouts"],
     "server/propose/audit.c": ["rollouts"],

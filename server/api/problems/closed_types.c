@@ -21,8 +21,8 @@ struct missed_search {
     struct problems *problems;
     struct type_offers offers;
     struct table visited;               /* the queries, the sets and the missed silos that the search has seen */
-    const struct label_filter *labels;  /* the labels of the query whose silos are being collected */
     const struct demand_caller *caller; /* the first caller that misses a silo; NULL: none does */
+    qvt_slice labels;                   /* the labels for which that caller misses it */
     struct problem_silos missed;
     struct problem_silos trusted; /* the missed silos that may get calls again */
 };
@@ -50,12 +50,10 @@ static bool is_first_visit(struct missed_search *search, const void *address)
 }
 
 /* No command brings back a silo that has begun to shut down. */
-static void collect_missed_silo(void *data, const struct silo_view *silo)
+static void collect_missed_silo(struct missed_search *search, const struct silo_view *silo)
 {
-    struct missed_search *search = data;
     struct problems *problems = search->problems;
-    if (silo->status != SILO_STATUS_ACTIVE || !mirror_silo_drains(silo) ||
-        !label_filter_matches(search->labels, &silo->traits.labels) || !is_first_visit(search, silo->image)) {
+    if (silo->status != SILO_STATUS_ACTIVE || !mirror_silo_drains(silo) || !is_first_visit(search, silo->image)) {
         return;
     }
 
@@ -66,30 +64,35 @@ static void collect_missed_silo(void *data, const struct silo_view *silo)
     }
 }
 
-static void collect_silos_of_caller(void *data, const struct demand_caller *caller, enum proto_empty_reason reason)
+static void collect_silos_of_caller(void *data, const struct demand_caller *caller, const struct demand_query *query,
+                                    enum proto_empty_reason reason)
 {
     struct missed_search *search = data;
     const struct type_offers *offers = &search->offers;
     (void)reason;
 
+    /* Each value of a query that kept only its keys comes once. */
+    const bool is_value = !qvt_slice_equal(query->labels, caller->asked_query->query.labels);
     struct parsed_query parsed_query;
-    if (!caller_stays(search->problems->mirror, caller) || !is_first_visit(search, caller->asked_query) ||
-        !query_parse(&parsed_query, &caller->asked_query->query, offers)) {
+    if (!caller_stays(search->problems->mirror, caller) || !(is_value || is_first_visit(search, caller->asked_query)) ||
+        !query_parse(&parsed_query, query, offers)) {
         return;
     }
 
     /* A query with labels collects only a part of a set, so other queries may visit that set again. */
-    search->labels = parsed_query.query.labels;
+    const struct label_filter *labels = parsed_query.query.labels;
     for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (type_offer_serves(offers, offer, &parsed_query.query) &&
-            (search->labels != NULL || is_first_visit(search, offer->set))) {
-            version_set_visit_silos(offer->set, collect_missed_silo, search);
+        const bool collects = type_offer_serves(offers, offer, &parsed_query.query) &&
+                              (labels != NULL || is_first_visit(search, offer->set));
+        const struct silo_view *silo;
+        for (uint32_t cursor = 0; collects && (silo = type_offer_next_silo(offer, labels, &cursor)) != NULL;) {
+            collect_missed_silo(search, silo);
         }
     }
-    search->labels = NULL;
 
     if (search->caller == NULL && search->missed.count > 0) {
         search->caller = caller;
+        search->labels = query->labels;
     }
 }
 
@@ -114,7 +117,7 @@ static void report_missed_silos(const struct missed_search *search, struct probl
                  "%s gets no silo of \"%s\"%s%s%s, because silo \"%s\" drains. Keep its process running. Start another "
                  "silo, or %s",
                  UTF8_SHORT(problems_name_caller(search->caller)), UTF8_SHORT(problem->subject),
-                 version.len == 0 ? "" : " ", UTF8_SHORT(version), QUERY_LABELS(query->labels), UTF8_SHORT(silo_id),
+                 version.len == 0 ? "" : " ", UTF8_SHORT(version), QUERY_LABELS(search->labels), UTF8_SHORT(silo_id),
                  way_back);
 }
 

@@ -56,10 +56,11 @@ static struct later_callers judge_callers(struct problems *problems, const struc
     encode_record_status(problems->encoder, type_offers_read(&offers, problems->mirror, overlap->actor_type));
 
     struct later_callers callers = {.are_shared = false};
-    for (size_t i = 0; i < queries->count; i++) {
+    for (struct query_walk walk = query_walk_begin(problems->mirror, queries); query_walk_next(&walk);) {
         struct parsed_query parsed_query;
-        if (!query_parse(&parsed_query, &queries->list[i]->query, &offers) ||
-            !service_serves(&offers, later, &parsed_query) || !has_outside_caller(problems, queries->list[i], later)) {
+        (void)query_walk_skip_alike(&walk);
+        if (!query_parse(&parsed_query, &walk.query, &offers) || !service_serves(&offers, later, &parsed_query) ||
+            !has_outside_caller(problems, walk.asked, later)) {
             continue;
         }
 

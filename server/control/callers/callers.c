@@ -1,6 +1,7 @@
 #include "server/control/callers/callers.h"
 
 #include "base/minmax.h"
+#include "server/mirror/label_counts.h"
 
 /* Callers also end by the passing of time, so the needs are computed again after so long. */
 #define NEEDS_KEPT_US INT64_C(1000000)
@@ -50,6 +51,12 @@ void callers_on_change(struct callers *callers, const struct change *change)
     for (; silo != NULL && callers->started_us != 0; silo = mirror_silo_next(silo)) {
         look_for_restart(callers, silo);
     }
+}
+
+/* The needs borrow from the label counts. */
+void callers_turn(struct callers *callers)
+{
+    callers->has_changed |= label_counts_trim(mirror_label_counts(replica_mirror(callers->context.replica)));
 }
 
 void callers_on_loss(struct callers *callers)

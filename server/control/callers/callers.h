@@ -27,6 +27,9 @@ void callers_deinit(struct callers *callers);
 /* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
 void callers_on_change(struct callers *callers, const struct change *change);
 
+/* Call this regularly. It limits the memory of the mirror's label counts. */
+void callers_turn(struct callers *callers);
+
 /* Call this when the store has lost its data. */
 void callers_on_loss(struct callers *callers);
 

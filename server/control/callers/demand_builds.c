@@ -31,7 +31,7 @@ struct last_finds {
     struct calling_build *build;
     int64_t found_window;
     size_t count;
-    struct demand_caller *list[REMEMBERED_OF_TYPE_MAX];
+    struct demand_caller *list[REMEMBERED_OF_TYPE_MAX + REMEMBERED_BY_KEYS_EXTRA];
 };
 
 /* ---- builds ---- */
@@ -150,7 +150,8 @@ static struct demand_caller *keep_find(struct demand *demand, struct last_finds 
     }
 
     struct calling_build *build = finds->build;
-    if (finds->count == REMEMBERED_OF_TYPE_MAX || !has_room(&demand->builds, build)) {
+    const size_t extra = asked_query->query.valued_keys != 0 ? REMEMBERED_BY_KEYS_EXTRA : 0;
+    if (finds->count >= REMEMBERED_OF_TYPE_MAX + extra || !has_room(&demand->builds, build)) {
         return NULL;
     }
 

@@ -11,13 +11,20 @@ static void add_finds(struct find_fraction *fraction, uint64_t finds, bool is_in
     }
 }
 
-void find_share_add(struct find_share *share, const struct demand_caller *caller, bool is_in_group, int64_t wall_us)
+void find_share_add_part(struct find_share *share, const struct demand_caller *caller, double part, bool is_in_group,
+                         int64_t wall_us)
 {
-    const uint64_t finds = max_u64(demand_finds(caller, wall_us), 1);
+    const uint64_t all = demand_finds(caller, wall_us);
+    const uint64_t finds = max_u64(part < 1 ? (uint64_t)((double)all * part) : all, 1);
     add_finds(&share->of_all, finds, is_in_group);
     if (!caller->who.is_reader) {
         add_finds(&share->without_readers, finds, is_in_group);
     }
+}
+
+void find_share_add(struct find_share *share, const struct demand_caller *caller, bool is_in_group, int64_t wall_us)
+{
+    find_share_add_part(share, caller, 1, is_in_group, wall_us);
 }
 
 /* Callers report their own numbers, so a product of integers could overflow. */

@@ -18,6 +18,10 @@ struct find_share {
 /* Adds the caller's finds of the last 10 minutes. An idle caller counts as one find. */
 void find_share_add(struct find_share *share, const struct demand_caller *caller, bool is_in_group, int64_t wall_us);
 
+/* The same for a part of the caller's finds. `part` is above 0 and at most 1. */
+void find_share_add_part(struct find_share *share, const struct demand_caller *caller, double part, bool is_in_group,
+                         int64_t wall_us);
+
 /* Rounded up, so it is 0 only if the group has no caller. */
 uint32_t find_share_basis_points(const struct find_share *share);
 

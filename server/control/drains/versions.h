@@ -59,9 +59,12 @@ int versions_compare(const struct version *a, const struct version *b);
 /* "UNKNOWN_TYPE". Static. */
 const char *versions_reason_name(enum proto_empty_reason reason);
 
-typedef void (*unserved_visitor)(void *data, const struct demand_caller *caller, enum proto_empty_reason reason);
+/* `query` is that of the caller, or one for which it stands (query_walk.h). Only its texts outlast the call. */
+typedef void (*unserved_visitor)(void *data, const struct demand_caller *caller, const struct demand_query *query,
+                                 enum proto_empty_reason reason);
 
-/* Visits each caller of the type that counts and would get no silo now, even an idle one. The list of `versions` is not
+/* Visits each caller of the type that counts and would get no silo now, even an idle one. If a query kept only its
+ * keys, nobody knows which caller asks for a value, so one caller stands for each value. The list of `versions` is not
  * used. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_visit_unserved(const struct versions *versions, qvt_slice actor_type,
                                                   unserved_visitor visit, void *data);
@@ -77,6 +80,7 @@ struct caller_troubles {
     uint32_t unserved[EMPTY_REASON_ARRAY_SIZE];
     /* The unserved caller that asked last, or NULL. Borrowed from the demand. */
     const struct demand_caller *last;
+    qvt_slice last_labels; /* the labels for which it gets no silo; borrowed as from query_walk.h */
     enum proto_empty_reason last_reason;
     uint32_t rests; /* the actor types that have a rest; all types that no silo has count as one */
 };

@@ -327,8 +327,9 @@ class Protection(Case):
         self.register("spare", labels={"rack": "7"})
         self.assertEqual(pb.STOP_RESULT_SAFE, self.check_stop("spare").result)
 
-        for number in range(200):
-            self.assertTrue(self.find(version="1.0.0", labels=[f"tenant={number}"], caller="flood").labels_applied)
+        # Each find has another key, so the tracker cannot keep their keys either.
+        for number in range(700):
+            self.assertTrue(self.find(version="1.0.0", labels=[f"{number:0200}=7"], caller="flood").labels_applied)
 
         check = self.check_stop("spare")
         self.assertEqual(pb.STOP_RESULT_DEGRADED, check.result)

@@ -27,6 +27,24 @@ class TestLabels(redis_harness.TestCase, DrainCase):
         one.stub().FindCompatibleSilos(request, timeout=harness.PATIENCE_S)
         self.assertEqual([(["gpu", "tier=gold"], ["trainer"])], until(blocked))
 
+    def test_a_tracker_protects_each_tenant_of_a_gateway_whose_finds_exceed_the_list_of_the_other(self):
+        redis = self.use(RedisServer())
+        one, two = (self.start(store=redis.url) for _ in range(2))
+        self.register(one, "cpu-1", "cpu-2")
+        for tenant in ("first", "last"):
+            self.register(one, tenant, labels={"tenant": tenant})
+
+        for number in range(200):
+            request = harness.messages().FindCompatibleSilosRequest(
+                actor_type="Order", version="1.0.0", labels=[f"tenant={number}"], caller="gateway")
+            one.stub().FindCompatibleSilos(request, timeout=harness.PATIENCE_S)
+
+        def blocked():
+            rows = two.curl("POST", "/v1/stop-check", {"siloIds": ["last"]}).json.get("rows", [])
+            return [row.get("labels") for row in rows if row["result"] == "STOP_RESULT_BLOCKED"]
+
+        self.assertEqual([["tenant=last"]], until(blocked))
+
 
 class TestGuard(redis_harness.TestCase, GroupCase):
     """Each tracker hears from one of the labeled silos."""

@@ -37,21 +37,20 @@ static bool build_serves(const struct rollback *rollback, uint64_t key, const st
 /* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the
  * rejected build end with it. If no record tells the versions of the earlier build, every caller that names a version
  * or labels counts. */
-static void find_moved_on(const struct rollback *rollback, const struct asked_query *asked_query,
-                          struct needing_callers *found)
+static void find_moved_on(const struct rollback *rollback, const struct query_walk *walk, struct needing_callers *found)
 {
     struct parsed_query read;
-    const bool takes_any_silo = query_version(&asked_query->query).len == 0 && asked_query->query.labels.len == 0;
-    if (takes_any_silo || !query_parse(&read, &asked_query->query, &rollback->offers) ||
+    const bool takes_any_silo = query_version(&walk->query).len == 0 && walk->query.labels.len == 0;
+    if (takes_any_silo || !query_parse(&read, &walk->query, &rollback->offers) ||
         !build_serves(rollback, rollback->rejected->key, &read.query) ||
         build_serves(rollback, rollback->earlier->key, &read.query)) {
         return;
     }
 
-    for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
+    for (const struct demand_caller *caller = walk->asked->callers; caller != NULL; caller = caller->next) {
         if (query_caller_counts(rollback->mirror, caller, rollback->now_us) &&
             query_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
-            needing_callers_add(found, caller);
+            needing_callers_add(found, caller, walk->query.labels);
         }
     }
 }
@@ -66,8 +65,9 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
     }
 
     type_offers_add_stopped(&rollback->offers, rollback->mirror, type->name, rollback->earlier->key);
-    for (size_t i = 0; i < type->count; i++) {
-        find_moved_on(rollback, type->list[i], has_homes ? &rollback->homeless : &rollback->moved_on);
+    for (struct query_walk walk = query_walk_begin(rollback->mirror, type); query_walk_next(&walk);) {
+        (void)query_walk_skip_alike(&walk);
+        find_moved_on(rollback, &walk, has_homes ? &rollback->homeless : &rollback->moved_on);
     }
 }
 
@@ -81,7 +81,7 @@ static void find_stranded_callers(struct rollback *rollback, const struct asked_
     for (const struct demand_caller *caller = asked_query->callers; caller != NULL; caller = caller->next) {
         if (demand_may_ask(caller, rollback->now_us) &&
             query_caller_build(rollback->mirror, caller) == rollback->earlier->key) {
-            needing_callers_add(&rollback->stranded, caller);
+            needing_callers_add(&rollback->stranded, caller, asked_query->query.labels);
         }
     }
 }

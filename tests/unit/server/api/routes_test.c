@@ -167,6 +167,34 @@ static void equal_calls_share_one_computation_and_all_get_the_change(void)
     fixture_close(&fixture);
 }
 
+static void a_silo_wakes_only_the_calls_whose_labels_fit_its_old_or_new_record(void)
+{
+    static char label[] = "gpu", *labels[] = {label};
+    struct fake_call call;
+    given_known_routes();
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "a", "1.0.0", "", "gpu"), !=, 0);
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "b", "1.0.0", "", "gpu"), !=, 0);
+    request.labels = labels;
+    request.n_labels = 1;
+    ask(&call);
+    CU_ASSERT_FALSE(has_known_digest(&call, known_digest));
+
+    ask(&call);
+    const uint64_t looks = fixture.api->finds_placed;
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "c", "1.0.0", "", ""), !=, 0);
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "d", "1.1.0", "", "disk"), !=, 0);
+    EXPECT_COMPARE(fixture_unregister(&fixture, "", "d"), !=, 0);
+    EXPECT_EQUAL(fixture.api->finds_placed, looks);
+
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "b", "1.0.0", "", "disk"), !=, 0);
+    CU_ASSERT_FALSE(has_known_digest(&call, known_digest));
+
+    ask(&call);
+    EXPECT_COMPARE(fixture_register_with_traits(&fixture, "c", "1.0.0", "", "gpu"), !=, 0);
+    CU_ASSERT_FALSE(has_known_digest(&call, NULL));
+    fixture_close(&fixture);
+}
+
 /* ---- the cache ---- */
 
 static char *text(const char *value)
@@ -288,5 +316,6 @@ SUITE_MAIN("server/api/routes", SUITE_CASE(a_call_waits_until_its_own_routes_cha
            SUITE_CASE(waits_have_a_limit_and_end_when_the_tracker_stops),
            SUITE_CASE(a_change_to_another_type_does_not_recompute_routes),
            SUITE_CASE(equal_calls_share_one_computation_and_all_get_the_change),
+           SUITE_CASE(a_silo_wakes_only_the_calls_whose_labels_fit_its_old_or_new_record),
            SUITE_CASE(cached_routes_equal_computed_ones_for_each_query_and_after_each_change),
            SUITE_CASE(large_routes_are_computed_once_for_each_change))

@@ -1,5 +1,5 @@
 foreach(path IN ITEMS
-        callers/demand callers/demand_memory callers/needs drains/stop_check drains/versions)
+        callers/demand callers/demand_memory callers/needs callers/query_walk drains/stop_check drains/versions)
     cmake_path(GET path FILENAME module)
     qvt_test(server_control_${module}_test SOURCES ${path}_test.c callers/asking.c LINK mirror_scene checked_needs test_support)
 endforeach()

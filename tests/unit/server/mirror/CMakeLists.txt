@@ -1,5 +1,5 @@
 foreach(path IN ITEMS
-        conflict history many memory rejections version_set walk
+        conflict history labels many memory rejections version_set walk
         rollouts/type_state)
     cmake_path(GET path FILENAME module)
     qvt_test(server_mirror_${module}_test SOURCES ${path}_test.c LINK mirror_scene test_support)

@@ -73,7 +73,11 @@ void asking_deploy(struct asking *asking, const char *service, const char *build
         char *label = cut_labels(silo_id);
         given_silo(&given, silo_id);
         if (label[0] != '\0') {
-            given_label(&given, label, "");
+            char *value = label + strcspn(label, "=");
+            if (*value == '=') {
+                *value++ = '\0';
+            }
+            given_label(&given, label, value);
         }
         given_types(&given, types);
         given.silo.service = text(service);

@@ -19,7 +19,8 @@ void asking_close(struct asking *asking);
 /* Moves the clock so far that demand is known. */
 void asking_wait(struct asking *asking);
 
-/* Registers silos: "orders-1 Order=1.0.0 Cart=2.0.0; orders-2 Order=1.0.0". The silo `orders-3+gpu` has a label. */
+/* Registers silos: "orders-1 Order=1.0.0 Cart=2.0.0; orders-2 Order=1.0.0". The silos `orders-3+gpu` and
+ * `orders-4+tenant=7` have a label. */
 void asking_register(struct asking *asking, const char *silos);
 
 /* Registers silos of one build of a service, written as for asking_register. */

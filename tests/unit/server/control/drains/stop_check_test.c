@@ -506,7 +506,7 @@ static void labels_that_no_silo_has_leave_the_quota_of_the_type_to_other_queries
     asking_flood(&asking, "web Order+tenant=# 1.0.0", 100);
     EXPECT_TEXT(stop("b"), "SAFE");
 
-    asking_flood(&asking, "web-# Order+team=# 1.0.0", 1000);
+    asking_flood(&asking, "web-# Order+team-#=7 1.0.0", 6000);
     asking_ask(&asking, "trainer Order+gpu 1.0.0");
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 +gpu (0 of 1 silos left) trainer, unknown labels of Order");
     EXPECT_TEXT(stop("b"), "SAFE, unknown labels of Order");
