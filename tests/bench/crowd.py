@@ -242,6 +242,8 @@ FLOODS: dict[str, Callable[[int], dict[str, Any]]] = {
     "types, fingerprints": lambda number: {
         "actor_type": f"{TYPE}{number % LARGE_TYPES}", "version": "1.0.0", "contract_fingerprint": number,
     },
+    "tenants": lambda number: {"actor_type": TYPE, "version": "1.0.0", "labels": [f"tenant={number}"], "caller": "flood"},
+    "keys of labels": lambda number: {"actor_type": TYPE, "labels": [f"key-{number}=1"], "caller": f"flood-{number}"},
     "long names": lambda number: {"actor_type": TYPE, "version": "1.0.0", "caller": f"{number:0256}"},
     "long unknown types": lambda number: {"actor_type": f"{number:04000}", "caller": f"flood-{number}"},
 }
