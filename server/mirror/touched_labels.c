@@ -1,8 +1,8 @@
 /* A silo concerns the finds whose labels fit its old or its new record. It concerns other finds in three cases:
  *
  * - An empty answer has a reason, which says whether any silo has a compatible version, and whether all are dead.
- * - The limit of rules/group_load.h depends on how many silos an old build has lost to a new one, whatever their labels are. That
- *   number has no effect once it reaches the number of silos with the find's labels.
+ * - The limit of rules/group_load.h depends on how many silos an old build has lost to a new one, whatever their labels
+ *   are. That number has no effect once it reaches the number of silos with the find's labels.
  * - That limit is dropped if too many builds can serve the find.
  *
  * The limit needs labeled silos of two builds.

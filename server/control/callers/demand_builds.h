@@ -14,7 +14,8 @@
 /* How many finds are remembered: for one build and type, for one build, and for the cluster. */
 enum { REMEMBERED_OF_TYPE_MAX = 16, REMEMBERED_OF_BUILD_MAX = 2048, REMEMBERED_MAX = 32768 };
 
-/* A build and a type have so many more places for finds that kept only their keys. Such a find comes after many others. */
+/* A build and a type have so many more places for finds that kept only their keys. Such a find comes after many
+ * others. */
 enum { REMEMBERED_BY_KEYS_EXTRA = 4 };
 
 struct asked_query;

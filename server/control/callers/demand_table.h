@@ -39,8 +39,8 @@ uint64_t demand_asker_hash(const struct demand_asker *who, uint64_t seed);
 const struct asked_query *demand_find_rest(const struct demand_type *type);
 
 /* Finds the query, or adds it. A query that exceeds the quota keeps only the keys of its labels, or else becomes the
- * rest of its type. All types that no silo has share one rest. NULL: even that exceeds the quota, or out of memory. If it
- * gets no caller, the next sweep removes it. */
+ * rest of its type. All types that no silo has share one rest. NULL: even that exceeds the quota, or out of memory. If
+ * it gets no caller, the next sweep removes it. */
 struct asked_query *demand_keep_query_or_rest(struct demand *demand, const struct mirror *mirror,
                                               const struct demand_query *query, qvt_slice caller);
 

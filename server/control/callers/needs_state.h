@@ -28,7 +28,8 @@ struct running_build {
 struct group_member {
     const struct group_member *next;
     const struct asked_query *asked_query;
-    /* If the query kept only its keys: those of its label sets that belong to the group, and their part of all its sets. */
+    /* If the query kept only its keys: those of its label sets that belong to the group, and their part of all its
+     * sets. */
     struct label_sets values;
     double part;
 };

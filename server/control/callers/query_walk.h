@@ -1,8 +1,9 @@
 /* Goes through the finds that count as asked for one actor type.
  *
  * If the quota had no room for a find with labels, the demand keeps only their keys (demand_query.valued_keys). Each
- * value that a living silo of the type has for these keys then counts as asked. The walk returns one query for each such
- * label set, or the query with the bare keys if there is none. Every check for which the values matter uses this walk:
+ * value that a living silo of the type has for these keys then counts as asked. The walk returns one query for each
+ * such label set, or the query with the bare keys if there is none. Every check for which the values matter uses this
+ * walk:
  *
  *     for (struct query_walk walk = query_walk_begin(mirror, type); query_walk_next(&walk);) {
  *         judge(&walk.query, walk.asked->callers);
