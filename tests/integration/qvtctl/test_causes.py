@@ -72,6 +72,26 @@ class Finds(Case):
             self.assertRegex(explain(*words.split()), "(?s)^(?!.*preferred zone).*one")
 
 
+class UnservedCallers(Case):
+    def advice(self, version, *labels):
+        """What the status says after a new caller has asked."""
+        query = urlencode({"version": version, "labels": labels, "caller": "web"}, doseq=True)
+        self.ok("GET", f"actor-types/Order/compatible-silos?{query}")
+        text = self.problem("CALLERS_UNSERVED", "critical")["text"]
+        self.assertNotRegex(text, "[A-Z]_[A-Z]")
+        return text.partition(", but ")[2]
+
+    def test_the_status_advises_only_what_would_help(self):
+        self.silo("plain")
+        self.silo("gpu", labels={"gpu": ""}, scheduling="SCHEDULING_CORDONED")
+        self.silo("staged", labels={"test": ""}, scheduling="SCHEDULING_STAGED")
+        self.assertRegex(self.advice("1.0.0", "disk"), "^no compatible silo has the labels: give these labels to")
+        self.assertRegex(self.advice("1.0.0", "gpu"), '^silo "gpu" is cordoned.*: start another silo, or uncordon')
+        self.assertRegex(self.advice("", "test"), "^all matching silos are staged: .*uncordon")
+        self.assertRegex(self.advice("2.0.0", "disk"), "^no silo has a compatible version: start a compatible silo with these")
+        self.assertRegex(self.advice("2.0.0"), "^no silo has a compatible version, and living silos have 1.0.0: .*the policy")
+
+
 class FailingSilos(Case):
     """Each row is a build with the silos a, b and c. All builds fail most of their calls."""
 

@@ -131,7 +131,7 @@ class Labels(Case):
         self.find(version="1.0.0", labels=["disk"], caller="archive")
         until(lambda: 'reason="NO_MATCHING_LABELS"} 1' in self.server.curl("GET", "/metrics").body)
         texts = [problem["text"] for problem in self.ok("GET", "/v1/status")["problems"]]
-        self.assertRegex("\n".join(texts), r"archive.* 1\.0\.0 with the label disk \(NO_MATCHING_LABELS\)")
+        self.assertRegex("\n".join(texts), r"archive.* 1\.0\.0 with the label disk, but no compatible silo has the labels")
 
     def test_labels_that_cannot_be_meant_are_refused(self):
         too_many, too_long = list("abcdefghi"), ["a" * 128, "b" * 129]

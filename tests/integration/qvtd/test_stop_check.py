@@ -212,7 +212,7 @@ class StopCheck(harness.TestCase):
         self.assertEqual(shown, expected)
         self.assertEqual([one.callers[0].name for one in self.entries(unserved_only=True)], ["web", "old", "lost"])
         warning, = self.server.curl("GET", "/v1/status").json["warnings"]
-        self.assertIn('3 callers get no silo; last, web asked for "Order" 1.0.0 (NO_COMPATIBLE_VERSION)', warning)
+        self.assertIn('3 callers get no silo; last, web asked for "Order" 1.0.0, but no silo has a compatible version', warning)
         metrics = self.server.curl("GET", "/metrics").body.splitlines()
         self.assertIn('qvt_unserved_callers{cluster="default",reason="NO_COMPATIBLE_VERSION"} 2', metrics)
         self.assertIn("qvt_finds_total 4", metrics)
