@@ -110,7 +110,9 @@ static const char *describe_cause(char out[CAUSE_TEXT_MAX], enum proto_empty_rea
 void problems_of_unserved_callers(struct problems *problems, struct demand *demand,
                                   const struct caller_troubles *troubles)
 {
-    const struct demand_query *query = &troubles->last->asked_query->query;
+    struct demand_query unserved = troubles->last->asked_query->query;
+    unserved.labels = troubles->last_labels;
+    const struct demand_query *query = &unserved;
     const struct near_silos near = find_near_silos(problems, query);
     char cause[CAUSE_TEXT_MAX];
     const char *advice = describe_cause(cause, troubles->last_reason, query, &near);
@@ -131,8 +133,8 @@ void problems_of_unserved_callers(struct problems *problems, struct demand *dema
                                     .severity = SEVERITY_CRITICAL,
                                     .subject = query->actor_type,
                                     .details = {"versions", .flag = "--unserved"}};
-    problems_add(problems, &problem, "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s%s, but %s: %s", count,
+    problems_add(problems, &problem, "%" PRIu32 " %s no silo; last, %s %s for \"%s\"%s%s%s, but %s: %s", count,
                  count == 1 ? "caller gets" : "callers get", UTF8_SHORT(problems_name_caller(troubles->last)),
-                 UTF8_SHORT(query->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
-                 QUERY_LABELS(query->labels), cause, advice);
+                 query->valued_keys != 0 ? "may have asked" : "asked", UTF8_SHORT(query->actor_type),
+                 version.len == 0 ? "" : " ", UTF8_SHORT(version), QUERY_LABELS(query->labels), cause, advice);
 }
