@@ -73,6 +73,8 @@ class GroupCase(harness.TestCase):
 
     def serve_until_end(self, callers: Sequence[str], outcome: Outcome = always_ok) -> Any:
         """Returns the rollout when it no longer runs."""
+        harness.until(lambda: self.ok("GET", "rollouts").get("rollouts"), what="the rollout")
+
         def find_ended() -> Any:
             self.serve_calls(callers, outcome)
             rollout = self.rollout()["rollout"]
@@ -89,6 +91,7 @@ class GroupCase(harness.TestCase):
         self.ctl("policy", "set", "orders", "--steps=50%:12s,100%:1h")
         self.deploy("old-1", "old-2", "old-3")
         self.deploy("old-gpu1", "old-gpu2", labels=GPU)
+        harness.until(lambda: self.ok("GET", "services").get("services"), what="the service")
         for _ in range(5):
             self.serve_calls(callers, outcome)
 
