@@ -131,7 +131,7 @@ class Labels(Case):
         self.find(version="1.0.0", labels=["disk"], caller="archive")
         until(lambda: 'reason="NO_MATCHING_LABELS"} 1' in self.server.curl("GET", "/metrics").body)
         texts = [problem["text"] for problem in self.ok("GET", "/v1/status")["problems"]]
-        self.assertRegex("\n".join(texts), r"archive.* 1\.0\.0 with the label disk \(NO_MATCHING_LABELS\)")
+        self.assertRegex("\n".join(texts), r"archive.* 1\.0\.0 with the label disk, but no compatible silo has the labels")
 
     def test_labels_that_cannot_be_meant_are_refused(self):
         too_many, too_long = list("abcdefghi"), ["a" * 128, "b" * 129]
@@ -327,8 +327,9 @@ class Protection(Case):
         self.register("spare", labels={"rack": "7"})
         self.assertEqual(pb.STOP_RESULT_SAFE, self.check_stop("spare").result)
 
-        for number in range(200):
-            self.assertTrue(self.find(version="1.0.0", labels=[f"tenant={number}"], caller="flood").labels_applied)
+        # Each find has another key, so the tracker cannot keep their keys either.
+        for number in range(700):
+            self.assertTrue(self.find(version="1.0.0", labels=[f"{number:0200}=7"], caller="flood").labels_applied)
 
         check = self.check_stop("spare")
         self.assertEqual(pb.STOP_RESULT_DEGRADED, check.result)
