@@ -27,7 +27,7 @@ qvt_library(qvt_propose
         recovery/put_rollouts.c
         recovery/put_silos.c
         rollouts/caller_check.c
-        rollouts/label_counts.c
+        rollouts/from_labels.c
         rollouts/lineup_edit.c
         rollouts/naming.c
         rollouts/owner.c

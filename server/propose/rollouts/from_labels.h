@@ -1,7 +1,7 @@
 /* Counts the silos of a build for each label, when a rollout starts. Readiness needs these numbers later, when a
  * deployment has replaced some of the silos. */
-#ifndef QVT_SERVER_PROPOSE_ROLLOUTS_LABEL_COUNTS_H
-#define QVT_SERVER_PROPOSE_ROLLOUTS_LABEL_COUNTS_H
+#ifndef QVT_SERVER_PROPOSE_ROLLOUTS_FROM_LABELS_H
+#define QVT_SERVER_PROPOSE_ROLLOUTS_FROM_LABELS_H
 
 #include "server/propose/rollouts/rollout_draft.h"
 

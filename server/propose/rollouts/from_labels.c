@@ -1,4 +1,4 @@
-#include "server/propose/rollouts/label_counts.h"
+#include "server/propose/rollouts/from_labels.h"
 
 #include <stdlib.h>
 #include <string.h>
