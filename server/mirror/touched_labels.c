@@ -72,15 +72,10 @@ static void add_labels(struct touched_labels *touched, const struct silo_entry *
     }
 }
 
-static bool is_old(const struct placement_build *build)
-{
-    return build->standing == STANDING_PROVEN && !build->is_target;
-}
-
 /* The build is about to get this size, or to gain or lose one silo. */
 static void add_build(struct mirror *mirror, const struct placement_build *build, uint64_t key, uint32_t size)
 {
-    if (!is_old(build) || (build->size == 0 && size == 0) ||
+    if (!placement_build_is_old(build) || (build->size == 0 && size == 0) ||
         !mirror_service_has_other_builds(mirror, build_service(build))) {
         return;
     }
@@ -154,27 +149,10 @@ void touched_labels_add_service(struct mirror *mirror, const struct mirror_servi
     }
 }
 
-/* Each may be NULL. */
-static bool is_same_version(const struct semver *a, const struct semver *b)
-{
-    return a == NULL || b == NULL ? a == b : semver_compare(a, b) == 0;
-}
-
-static bool is_same_state(const struct placement_state *a, const struct placement_state *b)
-{
-    bool is_same = is_same_version(a->current, b->current) && is_same_version(a->target, b->target) &&
-                   a->rolled_back_count == b->rolled_back_count && a->basis_points == b->basis_points &&
-                   a->state_floor == b->state_floor && a->rollout == b->rollout && a->overflows == b->overflows;
-    for (uint32_t i = 0; is_same && i < a->rolled_back_count; i++) {
-        is_same = is_same_version(&a->rolled_back[i], &b->rolled_back[i]);
-    }
-    return is_same;
-}
-
 void touched_labels_add_state(struct mirror *mirror, const struct placement_state *before,
                               const struct placement_state *now)
 {
-    mirror->touched_labels.has_all |= before == NULL || now == NULL || !is_same_state(before, now);
+    mirror->touched_labels.has_all |= before == NULL || now == NULL || !placement_is_same_state(before, now);
 }
 
 /* ---- one find ---- */
@@ -198,7 +176,7 @@ static struct labeled_builds count_builds(const struct mirror *mirror, const str
 
         builds.silos += tally->count;
         builds.are_several |= last != NULL && last != build;
-        builds.has_new |= !is_old(build);
+        builds.has_new |= !placement_build_is_old(build);
         last = build;
     }
     return builds;

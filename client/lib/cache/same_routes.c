@@ -9,38 +9,6 @@ static bool are_same_rules(const struct placement_rules *a, const struct placeme
            a->ramp_basis_points == b->ramp_basis_points;
 }
 
-static bool is_same_version(const struct semver *a, const struct semver *b)
-{
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
-    return semver_compare(a, b) == 0;
-}
-
-static bool have_same_rollbacks(const struct placement_state *a, const struct placement_state *b)
-{
-    if (a->rolled_back_count != b->rolled_back_count) {
-        return false;
-    }
-
-    for (uint32_t i = 0; i < a->rolled_back_count; i++) {
-        if (!is_same_version(&a->rolled_back[i], &b->rolled_back[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool is_same_state(const struct placement_state *a, const struct placement_state *b)
-{
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
-    return is_same_version(a->current, b->current) && is_same_version(a->target, b->target) &&
-           a->rollout == b->rollout && a->basis_points == b->basis_points && a->overflows == b->overflows &&
-           a->state_floor == b->state_floor && have_same_rollbacks(a, b);
-}
-
 /* A cached silo is immutable, so equal pointers mean an equal address, status and health. The texts of the versions
  * must be equal, because results show them. */
 static bool is_same_host(const struct type_host *a, const struct type_host *b)
@@ -83,6 +51,6 @@ static bool are_same_hosts(const struct host_list *a, const struct host_list *b,
 bool tables_have_same_routes(const struct type_table *a, const struct type_table *b, const qvt_find_request *request)
 {
     return (a->slots != NULL) == (b->slots != NULL) && are_same_rules(&a->rules, &b->rules) &&
-           is_same_state(rollout_state_placement(a->state), rollout_state_placement(b->state)) &&
+           placement_is_same_state(rollout_state_placement(a->state), rollout_state_placement(b->state)) &&
            are_same_hosts(a->hosts, b->hosts, request);
 }
