@@ -31,6 +31,7 @@
 #include "base/minmax.h"
 #include "server/mirror/audit.h"
 #include "server/mirror/drains/drain.h"
+#include "server/mirror/recovery/lost_store.h"
 #include "server/replica/commit.h"
 #include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
@@ -247,12 +248,16 @@ bool replica_may_lack_silos(const struct replica *replica)
 bool replica_may_lack_ready_silos(const struct replica *replica)
 {
     const struct replica_put_back *put_back = &replica->put_back;
+    const int64_t lease_us = (int64_t)replica->limits.lease_default_ms * 1000;
     const bool has_recent_loss =
-        put_back->store_id_before[0] != '\0' &&
-        replica_now_us(replica) - put_back->lost_us < (int64_t)replica->limits.lease_default_ms * 1000;
+        put_back->store_id_before[0] != '\0' && replica_now_us(replica) - put_back->lost_us < lease_us;
     const bool may_have_unnoticed_loss = store_is_shared(replica->store) && has_just_reconnected(replica);
 
-    return has_recent_loss || may_have_unnoticed_loss || replica_may_lack_silos(replica) ||
+    /* If all trackers have restarted too, only the audit log tells of the loss. */
+    const bool has_noted_loss =
+        began_within(replica, lease_us) && mirror_lost_store_us(replica->mirror, store_wall_us(replica->store)) != 0;
+
+    return has_recent_loss || may_have_unnoticed_loss || has_noted_loss || replica_may_lack_silos(replica) ||
            decisions_are_waiting(&put_back->decisions);
 }
 

@@ -387,6 +387,33 @@ static void admissions_wait_after_a_new_connection_until_others_could_notice_a_l
     scene_end(&scene);
 }
 
+/* All trackers have ended together with the store, so only a silo's earlier incarnation shows the loss. */
+static void admissions_wait_for_a_lease_after_a_silo_has_shown_the_loss(void)
+{
+    struct scene scene;
+    world_init(&scene.lost);
+    world_init(&scene.anew);
+    scene.replica = open_shared(&scene.held, &scene.lost);
+
+    struct given_silo given;
+    given_silo(&given, "s");
+    given_instance(&given, 1);
+    given_held(&given, (uint64_t)(scene.lost.clock.wall_us - HOUR_US), "0123456789abcdef0123456789abcdef");
+    const struct command command = command_register(&given);
+    replica_submit(scene.replica, &command, world_on_outcome, &scene.lost);
+    replica_turn(scene.replica);
+    EXPECT_EQUAL(scene.lost.status, QVT_OK);
+
+    for (uint32_t waited_ms = 2000; waited_ms < scene.lost.limits.lease_default_ms; waited_ms += 2000) {
+        turn_for_2_s(&scene);
+        CU_ASSERT_TRUE(replica_may_lack_ready_silos(scene.replica));
+    }
+
+    turn_for_2_s(&scene);
+    CU_ASSERT_FALSE(replica_may_lack_ready_silos(scene.replica));
+    scene_end(&scene);
+}
+
 static void see_no_callers(void *data, struct acks_state *out)
 {
     (void)data;
@@ -462,6 +489,7 @@ SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_is_restored),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
            SUITE_CASE(steps_wait_until_all_trackers_had_time_to_restore_decisions),
            SUITE_CASE(admissions_wait_for_a_lease_after_a_fail_over_even_if_no_known_silo_is_lost),
+           SUITE_CASE(admissions_wait_for_a_lease_after_a_silo_has_shown_the_loss),
            SUITE_CASE(admissions_wait_after_a_new_connection_until_others_could_notice_a_loss),
            SUITE_CASE(drains_wait_until_all_trackers_had_time_to_publish_their_callers),
            SUITE_CASE(a_tracker_publishes_its_callers_at_once_after_a_load),
