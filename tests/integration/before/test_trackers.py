@@ -182,6 +182,33 @@ class SavedCallers(Case):
                 redis.cli("DEL", "{qvt:default}:soft:demand")
                 self.expect_caller(self.run_tracker(reader, redis.url), "front 1.0")
 
+    def ask_for_many_tenants(self, server):
+        """The build new can serve the version, but lacks the last tenant. The list has no room for that one's value."""
+        for build, version in (("old", "1.0.0"), ("new", "1.1.0")):
+            qvtctl(TODAY, server, "silo", "register", build, f"--address={build}:1", "--service=orders", f"--build={build}",
+                   f"--type=Order={version}", "--label=tenant=0")
+        for tenant in range(300):
+            query = f"version=1.0.0&mode=COMPATIBILITY_MODE_BACKWARD&caller=gateway&labels=tenant%3D{tenant}"
+            ask(server, "GET", f"actor-types/Order/compatible-silos?{query}")
+
+        qvtctl(TODAY, server, "silo", "update", "old", "--label=tenant=299", "--yes")
+        self.expect_need(server, "gateway may ask")
+
+    def expect_need(self, server, words):
+        until(lambda: any(words in need["why"] for need in ask(server, "GET", "services").get("needs", [])), what=words)
+
+    def test_the_old_tracker_keeps_the_build_of_a_tenant_whose_find_kept_only_its_keys(self):
+        store = self.sqlite()
+        new = self.run_tracker(TODAY, store)
+        self.ask_for_many_tenants(new)
+        self.assertEqual(0, new.stop())
+        self.expect_need(self.run_tracker(BEFORE, store), "more different questions")
+
+        redis = self.enterContext(RedisServer())
+        old = self.run_tracker(BEFORE, redis.url)
+        self.ask_for_many_tenants(self.run_tracker(TODAY, redis.url))
+        self.expect_need(old, "more different questions")
+
 
 class Votes(Case, VotesCase):
     def test_either_tracker_decides_with_the_votes_of_the_other(self):
