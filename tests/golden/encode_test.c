@@ -235,6 +235,7 @@ static bool is_the_trackers(uint32_t number)
     case SILO_INFO_FIELD_CLAIM:
     case SILO_INFO_FIELD_KEEPS_CLAIM:
     case SILO_INFO_FIELD_RECENT_CALLS:
+    case SILO_INFO_FIELD_REGISTERED_LABELS:
     case SILO_INFO_FIELD_CRASHED_AT: return true;
     default: return false;
     }

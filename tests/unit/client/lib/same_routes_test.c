@@ -303,12 +303,15 @@ static struct cached_query *ask(struct cache *cache, const qvt_find_request *req
     struct cached_query *query = cached_query_new(request, kind);
     CU_ASSERT_PTR_NOT_NULL_FATAL(query);
     list_push_back(&cache->queries, &query->node);
+    EXPECT_EQUAL_FATAL(table_reserve(&cache->query_index, 1), QVT_OK);
+    table_add(&cache->query_index, find_hash_query(&query->request), query);
     answers_prepare(cache, query, table);
     return query;
 }
 
 static void forget(struct cache *cache, struct cached_query *query)
 {
+    table_remove(&cache->query_index, find_hash_query(&query->request), query);
     list_remove(&query->node);
     answers_drop(cache, query);
     retire_sweep(&cache->replaced);
@@ -460,6 +463,8 @@ static enum sharing compare_answers(struct cluster *cluster, enum query_kind *ki
     }
     forget(&other_cache, alone);
     forget(&cache, shared);
+    table_deinit(&other_cache.query_index);
+    table_deinit(&cache.query_index);
     return sharing;
 }
 
