@@ -42,14 +42,12 @@ class Labels(RouteCase):
         rows = self.server.curl("POST", "/v1/stop-check", {"siloIds": ["a100", "h100"]}).json.get("rows", [])
         return sum(int(caller.get("finds", 0)) for row in rows for caller in row.get("callers", []))
 
-    def test_it_keeps_asking_for_its_labels_while_it_has_requests(self):
+    def test_it_keeps_asking_for_its_labels_although_no_silo_changes(self):
         """Otherwise the last step of a rollout would not wait for silos with these labels."""
         self.route("Order", "--label=gpu").until_says("silos 2,")
         time.sleep(REPORT_S)
-        at_rest = self.count_finds()
-
-        self.places()
-        until(lambda: self.count_finds() > at_rest, what="another find")
+        at_start = self.count_finds()
+        until(lambda: self.count_finds() > at_start, what="another find")
 
     def test_a_state_file_serves_only_a_proxy_with_the_same_labels(self):
         state = Path(self.folder, "routes")
