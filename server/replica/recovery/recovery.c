@@ -255,7 +255,7 @@ bool replica_may_lack_ready_silos(const struct replica *replica)
 
     /* If all trackers have restarted too, only the audit log tells of the loss. */
     const bool has_noted_loss =
-        began_within(replica, lease_us) && mirror_lost_store_us(replica->mirror, store_wall_us(replica->store)) != 0;
+        began_within(replica, lease_us) && mirror_lost_store_us(replica->mirror, replica->beginning.wall_us) != 0;
 
     return has_recent_loss || may_have_unnoticed_loss || has_noted_loss || replica_may_lack_silos(replica) ||
            decisions_are_waiting(&put_back->decisions);
