@@ -3,9 +3,9 @@
  * The tracker does not see the finds that the cache answers. So a report says how often each query was asked. The
  * feed's timer sends a report every 10 s, and a new query is reported within a second.
  *
- * A quiet process may ask again at any time. So the client remembers its queries (remembered.h), whoever has answered
- * them. This file repeats them as idle every 20 s, and whenever a watch begins again. A lost report therefore loses
- * some counts, but no query.
+ * An idle process may ask again at any time. So the client remembers its queries (remembered.h), whether the cache or
+ * the tracker answered them. This file repeats them as idle every 20 s, and whenever a watch begins again. A lost
+ * report therefore loses some counts, but no query.
  *
  * Each report also has the silos that are silent (silence.h). A new silence is reported within a second.
  *

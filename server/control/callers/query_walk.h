@@ -36,7 +36,7 @@ struct query_walk query_walk_begin(const struct mirror *mirror, const struct dem
 /* The same, but only the silos of these counts give values, and count for the functions below. */
 struct query_walk query_walk_among(struct label_counts *counts, const struct demand_type *type);
 
-/* Moves to the next query. False: there is none. */
+/* Moves to the next query, or returns false after the last one. */
 bool query_walk_next(struct query_walk *walk);
 
 /* Skips the other label sets of `asked`, and makes the query with its bare keys the present one. */
