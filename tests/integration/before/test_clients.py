@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 from releases import BEFORE, BOTH_WAYS, HERE, TODAY, VERSIONS, Case, builds, harness, qvtctl, register, register_build, until
@@ -198,6 +199,31 @@ class Proxies(Case):
 
     def test_the_wrapper_and_proxy_of_today_work_with_the_old_tracker(self):
         self.roll_back_behind_a_proxy(tool=TODAY, tracker=BEFORE)
+
+
+class CopiedCallers(Case):
+    """Users have copies of examples/python/caller.py, which 0.10.0 was the last release to have."""
+
+    def test_a_copy_follows_the_routes_and_reports_silences(self):
+        def read_answers_until(text):
+            until(lambda: text in calls.read_line(), what=f"a call with `{text}`")
+
+        def register_port(silo_id, port):
+            qvtctl(TODAY, server, "silo", "register", silo_id, f"--address=127.0.0.1:{port}", "--type=Order=1.0.0")
+
+        server = self.run_tracker(TODAY, "memory")
+        first, second = (self.enterContext(contextlib.closing(Service(name))) for name in ("first", "second"))
+        register_port("first", first.port)
+
+        command = [sys.executable, "-B", BEFORE.parents[1] / "examples/python/caller.py", server.url(""), "Order", "1.0.0"]
+        calls = self.enterContext(harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE)))
+        read_answers_until("answered 200: first")
+
+        register_port("second", second.port)
+        read_answers_until("answered 200: second")
+
+        register_port("gone", harness.free_port())
+        until(lambda: "silences" in server.curl("GET", "/v1/silos/gone").body, what="a report")
 
 
 if __name__ == "__main__":
