@@ -1,0 +1,200 @@
+"""Calls with httpx: httpx.Client(base_url="http://pricing", transport=qvt.httpx.Transport(service))"""
+
+import functools
+import os
+import ssl
+from collections.abc import AsyncIterator, Iterator
+from typing import Any
+
+import httpcore
+import httpx
+
+from . import _errors
+from ._attempts import CONNECT_S, REFUSED_STATUS, Attempts, Outcome, split_address
+from ._httpcore import make_async_pool, make_pool
+from ._local import PerLoop, PerProcess
+from ._service import Service
+
+__all__ = ["NotRun", "Transport"]
+
+_BROKEN = (httpcore.TimeoutException, httpcore.NetworkError, httpcore.RemoteProtocolError, ssl.SSLError)
+_INVALID = (httpcore.LocalProtocolError, httpcore.UnsupportedProtocol)
+
+# httpx copies the extensions of a request to the request that follows its redirect.
+_REDIRECTED = "qvt.redirected"
+
+
+class NotRun(_errors.NotRun, httpx.ConnectError):
+    """No silo has begun the request. After a redirect, this says nothing about the earlier requests."""
+
+
+class Transport(httpx.BaseTransport, httpx.AsyncBaseTransport):
+    """Sends the requests of a Client or an AsyncClient to silos of the service.
+
+    `verify` and `cert` are for https, and mean the same as in httpx. A client does not pass its own to a transport.
+    """
+
+    def __init__(
+        self,
+        service: Service,
+        *,
+        verify: ssl.SSLContext | str | bool = True,
+        cert: str | tuple[str, str] | tuple[str, str, str] | None = None,
+    ) -> None:
+        context = _make_tls_context(verify, cert)
+        self._service = service
+        self._pool: PerProcess[Any] = PerProcess(lambda: make_pool(context, service.name))
+        self._async_pool: PerLoop[Any] = PerLoop(lambda: make_async_pool(context, service.name))
+        self._elsewhere = PerProcess(lambda: httpx.HTTPTransport(verify=context))
+        self._async_elsewhere = PerLoop(lambda: httpx.AsyncHTTPTransport(verify=context))
+
+    def handle_request(self, request: httpx.Request) -> httpx.Response:
+        if self._is_redirected_elsewhere(request):
+            return self._elsewhere.get().handle_request(request)
+
+        call = _Call(self._service, request)
+        while True:
+            sent = call.request_for(call.attempts.next_address())
+            try:
+                response = self._pool.get().handle_request(sent)
+            except _BROKEN as error:
+                call.attempts.note(_outcome_of(error), _translate(error))
+                continue
+            except _INVALID as error:
+                raise _translate(error)
+
+            if response.status != REFUSED_STATUS:
+                return call.response_from(response)
+            response.close()
+            call.attempts.note(b"refused")
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        if self._is_redirected_elsewhere(request):
+            return await self._async_elsewhere.get().handle_async_request(request)
+
+        call = _Call(self._service, request)
+        while True:
+            sent = call.request_for(await call.attempts.next_address_async())
+            try:
+                response = await self._async_pool.get().handle_async_request(sent)
+            except _BROKEN as error:
+                call.attempts.note(_outcome_of(error), _translate(error))
+                continue
+            except _INVALID as error:
+                raise _translate(error)
+
+            if response.status != REFUSED_STATUS:
+                return call.response_from(response)
+            await response.aclose()
+            call.attempts.note(b"refused")
+
+    def close(self) -> None:
+        self._pool.get().close()
+        self._elsewhere.get().close()
+
+    async def aclose(self) -> None:
+        await self._async_pool.get().aclose()
+        await self._async_elsewhere.get().aclose()
+
+    def _is_redirected_elsewhere(self, request: httpx.Request) -> bool:
+        """A client gives its transport all requests, also those that a silo has redirected to another host."""
+        service, host = request.extensions.get(_REDIRECTED, (None, None))
+        return service is self._service and request.url.host not in (host, self._service.name.lower())
+
+
+class _Call:
+    """Translates one call between httpx and httpcore."""
+
+    def __init__(self, service: Service, request: httpx.Request) -> None:
+        self._service = service
+        self._request = request
+        self._headers = request.headers.raw
+
+        timeouts = request.extensions.get("timeout", {})
+        connect_s = min(timeouts.get("connect") or CONNECT_S, CONNECT_S)
+        self._extensions = {**request.extensions, "timeout": {**timeouts, "connect": connect_s}}
+
+        named = {name.lower(): value for name, value in self._headers}
+        self.attempts = Attempts(
+            service,
+            functools.partial(NotRun, request=request),
+            method=request.method,
+            actor=named.get(b"qvt-actor", b""),
+            has_key=bool(named.get(b"idempotency-key")),
+            is_streamed=not isinstance(request.stream, httpx.ByteStream),
+            timeout_s=timeouts.get("read"),
+        )
+
+    def request_for(self, address: str) -> Any:
+        request = self._request
+        host, port = split_address(address)
+        url = httpcore.URL(scheme=request.url.raw_scheme, host=host, port=port, target=request.url.raw_path)
+        return httpcore.Request(
+            request.method, url, headers=self._headers, content=request.stream, extensions=self._extensions
+        )
+
+    def response_from(self, response: Any) -> httpx.Response:
+        request = self._request
+        if 300 <= response.status < 400:
+            request.extensions = {**request.extensions, _REDIRECTED: (self._service, request.url.host)}
+
+        body = _Body(response.stream, self.attempts)
+        return httpx.Response(response.status, headers=response.headers, stream=body, extensions=response.extensions)
+
+
+class _Body(httpx.SyncByteStream, httpx.AsyncByteStream):
+    """Reports a body that is cut off. A transport cannot repeat that call, because the program may have read a part."""
+
+    def __init__(self, stream: Any, attempts: Attempts) -> None:
+        self._stream = stream
+        self._attempts = attempts
+
+    def __iter__(self) -> Iterator[bytes]:
+        try:
+            yield from self._stream
+        except _BROKEN as error:
+            self._attempts.report(_outcome_of(error))
+            raise _translate(error)
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        try:
+            async for part in self._stream:
+                yield part
+        except _BROKEN as error:
+            await self._attempts.report_async(_outcome_of(error))
+            raise _translate(error)
+
+    def close(self) -> None:
+        self._stream.close()
+
+    async def aclose(self) -> None:
+        await self._stream.aclose()
+
+
+def _outcome_of(error: Exception) -> Outcome:
+    if isinstance(error, httpcore.ConnectError | httpcore.ConnectTimeout):
+        return b"unreached"
+    return b"timeout" if isinstance(error, httpcore.TimeoutException) else b"lost"
+
+
+def _translate(error: Exception) -> Exception:
+    """httpx has an error of the same name for each error of httpcore."""
+    translated: Exception = getattr(httpx, type(error).__name__, httpx.ReadError)(str(error))
+    translated.__cause__ = error
+    return translated
+
+
+def _make_tls_context(verify: Any, cert: Any) -> ssl.SSLContext:
+    """Loads the files itself, because httpx 0.28 ignores `cert` if `verify` is a path."""
+    if isinstance(verify, bool | ssl.SSLContext):
+        context = httpx.create_ssl_context(verify=verify)
+    elif os.path.isdir(verify):
+        context = ssl.create_default_context(capath=verify)
+    else:
+        context = ssl.create_default_context(cafile=verify)
+
+    if isinstance(cert, tuple):
+        context.load_cert_chain(*cert)
+    elif cert is not None:
+        context.load_cert_chain(cert)
+    return context
