@@ -1,0 +1,131 @@
+// Finds out when a response begins and how it ends.
+//
+// A response counts with its status if the program has sent all of it, or if the caller has left after it began.
+// It has failed if the program has closed the connection first. Node reports both kinds of close with the same events,
+// so most of this file tells them apart.
+import { errorMonitor } from 'node:events';
+
+/** @import { ServerResponse } from 'node:http' */
+/** @import { ServerHttp2Stream } from 'node:http2' */
+/** @import { Socket } from 'node:net' */
+/** @import { CountedRequest } from './counted_request.js' */
+
+/**
+ * @typedef {object} Caller The other end of a connection.
+ * @property {boolean} hasLeft Whether it has closed or broken the connection before the program did.
+ * @property {Set<() => void>} onClose What its open requests do when the connection closes.
+ */
+
+// The codes of errors that a caller causes: it resets the connection, is too slow, or breaks the protocol.
+const CALLER_ERROR = /^(ECONNRESET|EPIPE|ETIMEDOUT|ERR_HTTP_REQUEST_TIMEOUT|HPE_|ERR_SSL_|ERR_HTTP2_(SESSION_)?ERROR)/;
+
+/** @type {WeakMap<Socket, Caller>} */
+const callers = new WeakMap();
+
+/** @param {Socket} socket */
+function watchCaller(socket) {
+  /** @type {Caller} */
+  const caller = { hasLeft: false, onClose: new Set() };
+
+  // These listeners run before those of the server, which close the program's side too.
+  /** @this {Socket} */
+  function onEnd() {
+    caller.hasLeft ||= !this.writableEnded;
+  }
+
+  /**
+   * @this {Socket}
+   * @param {NodeJS.ErrnoException} error
+   */
+  function onError(error) {
+    caller.hasLeft ||= !this.writableEnded && CALLER_ERROR.test(String(error?.code));
+  }
+
+  socket.prependListener('end', onEnd);
+  socket.prependListener(errorMonitor, onError);
+  socket.prependListener('close', () => caller.onClose.forEach((listener) => listener()));
+  return caller;
+}
+
+/**
+ * Calls the listener before each call of a method. Node has no event for these calls.
+ *
+ * @param {any} object
+ * @param {string} method
+ * @param {(firstArgument: any) => void} listener
+ */
+function before(object, method, listener) {
+  const ownMethod = Object.hasOwn(object, method) ? object[method] : undefined;
+
+  object[method] = function (/** @type {unknown[]} */ ...args) {
+    listener(args[0]);
+
+    // Express replaces the prototype of each response later, so look the method up only now.
+    return (ownMethod ?? Object.getPrototypeOf(object)[method]).apply(this, args);
+  };
+}
+
+/**
+ * Watches a response of HTTP/1.
+ *
+ * @param {CountedRequest} counted
+ * @param {ServerResponse} response
+ * @param {Socket} socket
+ */
+export function watchResponse(counted, response, socket) {
+  const caller = callers.getOrInsertComputed(socket, watchCaller);
+
+  // writeHead sends nothing, so it does not begin the response.
+  const onSend = () => socket.writable && counted.respond();
+  before(response, 'flushHeaders', onSend);
+  before(response, 'write', onSend);
+  before(response, 'end', onSend);
+
+  function onSent() {
+    counted.end(response.statusCode);
+    caller.onClose.delete(onClose);
+  }
+
+  function onClose() {
+    // The program may destroy a response with the ECONNRESET of another connection.
+    if (!caller.hasLeft || response.errored) return counted.end('failed');
+    counted.end(counted.hasResponded ? response.statusCode : 'left');
+  }
+
+  // The kernel takes a small response within end(). Count it then, because the program may exit before 'finish'.
+  response.on('prefinish', () => socket.writable && socket.writableLength === 0 && onSent());
+  response.on('finish', () => socket.destroyed || onSent());
+
+  // A pipelined response that waits for its turn gets no 'close' of its own.
+  caller.onClose.add(onClose);
+}
+
+/**
+ * Watches a stream of HTTP/2.
+ *
+ * @param {CountedRequest} counted
+ * @param {ServerHttp2Stream} stream
+ */
+export function watchStream(counted, stream) {
+  const { session } = stream;
+  if (!session || session.destroyed) return counted.end('left');
+  const caller = callers.getOrInsertComputed(session.socket, watchCaller);
+
+  const onSend = () => stream.closed || counted.respond();
+  before(stream, 'respond', onSend);
+  before(stream, 'respondWithFD', onSend);
+  before(stream, 'respondWithFile', onSend);
+
+  // If the caller resets a stream, Node marks it as closed before it calls either of these methods.
+  const onCutOff = () => stream.closed || caller.hasLeft || counted.end('failed');
+  before(stream, 'close', (code) => {
+    const waitsForResponse = !code && stream.writableEnded;
+    if (!waitsForResponse && !stream.writableFinished) onCutOff();
+  });
+  before(stream, 'destroy', (error) => {
+    const hasCallerBrokenSession = session.destroyed && CALLER_ERROR.test(String(error?.code));
+    if (!hasCallerBrokenSession && !stream.writableFinished) onCutOff();
+  });
+
+  stream.on('close', () => counted.end(stream.headersSent ? Number(stream.sentHeaders[':status']) : 'left'));
+}
