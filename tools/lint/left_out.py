@@ -16,7 +16,7 @@ from plans import Plan, list_tests, read_plan
 from python_tests import Module, has_tests, read_modules
 
 # tests/support/side_by_side.py finds these files and imports them.
-DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py")
+DISCOVERED = ("homes/proof_*.py", "versions/story_*.py", "failures/row_*.py", "scenes/story_*.py")
 # These files print figures, and a person runs them.
 MEASUREMENTS = ("measure_*.py",)
 # These commands of client/dotnet/run.sh divide the tests in C# among them. CTest runs the quick ones.
