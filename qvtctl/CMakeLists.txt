@@ -8,6 +8,7 @@ qvt_library(qvtctl_parts
 add_subdirectory(cli)
 add_subdirectory(system)
 add_subdirectory(rollout)
+add_subdirectory(local)
 add_subdirectory(wrapper)
 add_subdirectory(agent)
 add_subdirectory(proxy)

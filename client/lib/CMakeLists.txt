@@ -17,6 +17,7 @@ qvt_library(qvt_client
         cache/own_calls.c
         cache/pick.c
         cache/readers.c
+        cache/relay.c
         cache/remembered.c
         cache/remote_find.c
         cache/repeated_find.c

@@ -65,3 +65,11 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
     out->tls_server_name = settings->tls_server_name;
     return EXIT_DONE;
 }
+
+qvt_status library_check_options(const qvt_client_options *options, qvt_error *error)
+{
+    qvt_client *client;
+    QVT_TRY(qvt_client_new(&client, options, error));
+    qvt_client_free(client);
+    return QVT_OK;
+}

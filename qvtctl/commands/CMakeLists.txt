@@ -29,6 +29,7 @@ target_sources(qvtctl_parts PRIVATE
     rollout.c
     rollout_follow.c
     route.c
+    route_local.c
     selection.c
     service.c
     silo_register.c

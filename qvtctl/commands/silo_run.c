@@ -43,7 +43,8 @@ static const struct flag run_flags[] = {
     SILO_FLAGS,
     {"--check", "URL-OR-COMMAND", "the silo is offered while this passes (else: while its port takes connections)",
      RUN_OPTION(STRING, check)},
-    {"--calls", "URL-OR-COMMAND", "prints two totals, all calls and the failed ones; not needed behind `route haproxy`",
+    {"--calls", "URL-OR-COMMAND",
+     "prints two totals, all calls and the failed ones; not needed with a package or a proxy",
      RUN_OPTION(STRING, calls)},
     {"--on-drain", "URL-OR-COMMAND", "lets the program save when no caller is left; repeated until it passes",
      RUN_OPTION(STRING, on_drain)},
@@ -160,7 +161,6 @@ static qvt_status check_options(const struct membership_options *options, qvt_er
 {
     const qvt_silo_options *silo = &options->silo;
     const qvt_slice cluster = qvt_slice_text(options->client.cluster);
-    qvt_client *client;
 
     QVT_TRY(validate_silo_id(qvt_slice_text(silo->silo_id), "SILO-ID", error));
     QVT_TRY(validate_bare(qvt_slice_text(silo->silo_id), "SILO-ID", error));
@@ -185,9 +185,7 @@ static qvt_status check_options(const struct membership_options *options, qvt_er
         QVT_TRY(validate_type_version(type->actor_type, qvt_slice_text(type->version), "--type", error));
     }
 
-    QVT_TRY(qvt_client_new(&client, &options->client, error));
-    qvt_client_free(client);
-    return QVT_OK;
+    return library_check_options(&options->client, error);
 }
 
 /* The settings have copies. A value is overwritten too, because the program can read /proc/PID/environ of its
@@ -266,6 +264,29 @@ static void warn_without_build(struct arena *memory, const qvt_silo_options *sil
     }
 }
 
+/* Most programs use no package, so they run without the socket too. NULL: the failure was logged. */
+static struct local_socket *open_local_socket(const struct wrapper_options *wrapper)
+{
+    struct local_socket_options options = {.client = &wrapper->membership.client};
+    if (wrapper->calls == NULL) {
+        options.silo = &wrapper->membership.silo;
+    } else {
+        options.why_not_counted = "the guard gets the totals of --calls, and not the counts of the program's package; "
+                                  "without --calls, it also judges latency";
+    }
+
+    struct local_socket *socket;
+    qvt_error error;
+    (void)unsetenv(LOCAL_SOCKET_VARIABLE);
+    if (local_socket_open(&socket, &options, &error) != QVT_OK) {
+        report_notice("warning: %s; the packages for Python and Node need it", error.message);
+        return NULL;
+    }
+
+    (void)setenv(LOCAL_SOCKET_VARIABLE, local_socket_address(socket), 1);
+    return socket;
+}
+
 static enum exit_code run(const struct invocation *invocation)
 {
     const struct run_options *given = invocation->options;
@@ -320,8 +341,10 @@ static enum exit_code run(const struct invocation *invocation)
     membership->homes = given->homed ? &homes : NULL;
 
     hide_credentials();
+    membership->local_socket = open_local_socket(&options);
     const int exit_code = wrapper_run(&options);
 
+    local_socket_free(membership->local_socket);
     handover_deinit(&handover);
     async_call_deinit(&poller.call);
     return (enum exit_code)exit_code;
@@ -337,6 +360,7 @@ const struct command command_silo_run = {
         "drains before the program's process group gets the signal. The signal of --stop-signal does the same, unless\n"
         "a terminal sends it. Other signals pass through at once. A program that dies counts as a crash.\n"
         "The program gets the silo's id in $QVT_SILO_ID, so that its finds count for this silo.\n"
+        "The packages for Python and Node use $QVT_SOCKET to pick silos and to count requests.\n"
         "Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
         "An http:// URL needs no shell, and passes with a status of 2xx. --take sends PUT, --on-drain POST, the others "
         "GET.\n"

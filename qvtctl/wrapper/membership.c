@@ -114,7 +114,8 @@ bool membership_init(struct membership *membership, const struct membership_opti
     *membership = (struct membership){.life = QVT_LIFE_OPTIONS_INIT,
                                       .client = options->client,
                                       .slots_file = options->slots_file,
-                                      .detached = options->detached};
+                                      .detached = options->detached,
+                                      .local_socket = options->local_socket};
 
     membership->client.on_drain = on_drain;
     membership->client.on_lease_held = on_lease_held;
@@ -141,6 +142,7 @@ bool membership_init(struct membership *membership, const struct membership_opti
 static void free_silo(struct membership *membership)
 {
     struct event event;
+    local_socket_count_with(membership->local_socket, NULL);
     qvt_silo_free(membership->silo);
     membership->silo = NULL;
     while (read(membership->events[0], &event, sizeof event) > 0) {}
@@ -164,7 +166,11 @@ void membership_join(struct membership *membership)
     if (life_start(&membership->silo, &membership->life, membership->detached, &error) != QVT_OK) {
         (void)report_error(&error);
         membership->state.has_left = true;
-    } else if (membership->detached != NULL) {
+        return;
+    }
+
+    local_socket_count_with(membership->local_socket, qvt_silo_client(membership->silo));
+    if (membership->detached != NULL) {
         /* The tracker keeps the health that an earlier process has reported. */
         qvt_client_set_health(qvt_silo_client(membership->silo), &BEST_HEALTH);
     }

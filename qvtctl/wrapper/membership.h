@@ -7,6 +7,7 @@
 
 #include "qvt/homes.h"
 #include "client/lib/host/life/detached.h"
+#include "qvtctl/local/local_socket.h"
 #include "qvtctl/wrapper/slots_file.h"
 #include "rules/homes/announcement.h"
 
@@ -16,6 +17,7 @@ struct membership_options {
     const qvt_homes_options *homes;          /* NULL: the types have no homes */
     struct slots_file *slots_file;           /* may be NULL */
     const struct detached_program *detached; /* NULL: the program ends with this process */
+    struct local_socket *local_socket;       /* counts requests with the silo's client; may be NULL */
 };
 
 /* A gate is a point where libqvt waits until the wrapper calls membership_open_gate. */
@@ -47,6 +49,7 @@ struct membership {
     qvt_client_options client;
     struct slots_file *slots_file;
     const struct detached_program *detached;
+    struct local_socket *local_socket;
     qvt_silo *silo; /* NULL: the silo has not joined */
     struct membership_state state;
     int events[2]; /* the pipe from libqvt's threads */

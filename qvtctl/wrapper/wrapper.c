@@ -405,15 +405,26 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
 
 /* --- the loop --- */
 
+/* The socket's thread starts with the first connection, so a program without a package does not pay for it. */
+static void start_local_socket(struct local_socket *socket)
+{
+    qvt_error error;
+    if (local_socket_start(socket, &error) != QVT_OK) {
+        report_notice("%s", error.message);
+    }
+}
+
 static void await_work(const struct wrapper *wrapper)
 {
+    struct local_socket *socket = wrapper->membership.local_socket;
     const struct handover *handover = wrapper->options->handover;
-    struct pollfd sources[4 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
+    struct pollfd sources[5 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
+        {local_socket_descriptor(socket), POLLIN, 0},
         {wrapper->signals, POLLIN, 0},
         {wrapper->membership.events[0], POLLIN, 0},
         {wrapper->wake, POLLIN, 0},
         {periodic_command_descriptor(&wrapper->exposure.request), POLLIN, 0}};
-    nfds_t count = 4;
+    nfds_t count = 5;
     eventfd_t wakes;
 
     int64_t due_ms = earlier_of(wrapper->deadline_ms, silo_drain_due_ms(&wrapper->drain));
@@ -442,6 +453,9 @@ static void await_work(const struct wrapper *wrapper)
     const int64_t left_ms = shorter_of(due_ms - session_now_ms(), INT32_MAX);
     (void)poll(sources, count, (int)longer_of(left_ms, 0));
     (void)eventfd_read(wrapper->wake, &wakes);
+    if (sources[0].revents != 0) {
+        start_local_socket(socket);
+    }
 }
 
 /* Any thread may call this. */

@@ -170,7 +170,9 @@ struct cached_query *remembered_note(struct remembered *remembered, const struct
 
     kept->found_us = now_us;
     put_first(find_has_text(query->request.labels) ? &type->labeled : &type->plain, kept);
-    keep_limits(remembered, type);
+    if (!remembered->keeps_all) {
+        keep_limits(remembered, type);
+    }
     return kept->copy;
 }
 

@@ -33,6 +33,7 @@ struct remembered {
     struct table types;   /* struct remembered_type */
     struct table queries; /* struct remembered_query, of all lists */
     struct remembered_list further;
+    bool keeps_all; /* no query is ever forgotten, because the client's owner limits their number */
 };
 
 void remembered_init(struct remembered *remembered);

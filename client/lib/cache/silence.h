@@ -52,6 +52,8 @@ void silence_count_pick(struct silences *silences, uint64_t usual, uint64_t pick
  * They then count as reported. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silence_encode(struct silences *silences, struct buf *out);
 
+enum silence_level silence_level_of(struct silences *silences, const qvt_found_silo *silo);
+
 /* The lowest level in the silo list. SILENCE_NONE if there is no silo. */
 enum silence_level silence_lowest_level(struct silences *silences, const struct found_silos *silo_list);
 
