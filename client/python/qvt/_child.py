@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import signal
 import socket
 import subprocess
 import sys
@@ -96,21 +95,10 @@ def _start(command: list[str], stdin: socket.socket, timeout_s: float) -> Access
         access = Access.parse(_read_all(stdout, timeout_s).strip())
         if access is None:
             raise OSError(_read_all(stderr, timeout_s).decode(errors="replace").strip() or "it gave no reason")
-
-    _continue_when_closed(stdin, process.pid)
-    return access
+        return access
 
 
 def _read_all(stream: socket.socket, timeout_s: float) -> bytes:
     stream.settimeout(timeout_s)
     with stream.makefile("rb") as file:
         return file.read(4096)
-
-
-def _continue_when_closed(stdin: socket.socket, group: int) -> None:
-    """Lets the kernel send SIGCONT when stdin ends. Otherwise a stopped qvtctl would outlive the program."""
-    import fcntl  # Windows lacks this module
-
-    fcntl.fcntl(stdin, fcntl.F_SETOWN, -group)
-    fcntl.fcntl(stdin, fcntl.F_SETSIG, signal.SIGCONT)
-    fcntl.fcntl(stdin, fcntl.F_SETFL, os.O_ASYNC)

@@ -19,6 +19,10 @@ from ._silos import Silo, Silos
 _READY = grpc.ChannelConnectivity.READY.value[0]
 _FAILED = grpc.ChannelConnectivity.TRANSIENT_FAILURE.value[0]
 
+# Older versions of gRPC notice that a silo has closed the connection only while a thread waits on the channel.
+# That takes up to 1 ms, so a call does it only after this pause.
+_STALE_S = 0.01
+
 
 def call_and_wait(call: Call, silos: Silos, how: str) -> Any:
     while True:
@@ -73,6 +77,8 @@ def _take_ready_silo(call: Call, silos: Silos) -> Silo:
     while True:
         silo = silos.take(call.attempts.next_address())
         try:
+            if time.monotonic() - silo.used_at > _STALE_S:
+                _leaves_state(silo, _READY, 0)
             state = _state_of(silo)
             if state == _FAILED:
                 silo = silos.renew(silo)

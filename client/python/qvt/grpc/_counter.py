@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import functools
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from typing import Any
@@ -13,6 +14,7 @@ from .._connection import Access, find_wrapper
 from .._counting import Request
 
 _Code = grpc.StatusCode
+_HEALTH = "/grpc.health."
 
 _KINDS = {
     (False, False): ("unary_unary", grpc.unary_unary_rpc_method_handler),
@@ -26,13 +28,16 @@ _is_inside_counter = contextvars.ContextVar("is_inside_counter", default=False)
 
 
 class Counter(grpc.ServerInterceptor, grpc.aio.ServerInterceptor):
-    """Counts each call of a grpc.server or a grpc.aio.server for the guard. Without a wrapper, it does nothing."""
+    """Counts each call of a grpc.server or a grpc.aio.server for the guard, except health checks.
+
+    Without a wrapper, it does nothing.
+    """
 
     def __init__(self) -> None:
         self._wrapper = find_wrapper()
 
     def intercept_service(self, continuation: Callable[[Any], Any], handler_call_details: Any) -> Any:
-        if self._wrapper is None or _is_inside_counter.get():
+        if self._wrapper is None or _is_inside_counter.get() or handler_call_details.method.startswith(_HEALTH):
             return continuation(handler_call_details)
 
         outside = _is_inside_counter.set(True)
@@ -72,10 +77,14 @@ class _ServedCall:
         self._behavior = getattr(handler, kind)
         self._is_stream = kind != "unary_unary"
 
-        # Such a behavior needs gRPC to see its attributes. The service for health checks has one.
-        if hasattr(self._behavior, "experimental_non_blocking") or hasattr(self._behavior, "experimental_thread_pool"):
+        # Such a behavior goes on after it has returned, so its result is unknown.
+        if getattr(self._behavior, "experimental_non_blocking", False):
             return handler
-        return make_handler(self._choose_behavior(), handler.request_deserializer, self._serialize)
+
+        behavior = self._choose_behavior()
+        if hasattr(self._behavior, "experimental_thread_pool"):
+            behavior = functools.update_wrapper(functools.partial(behavior), self._behavior)
+        return make_handler(behavior, handler.request_deserializer, self._serialize)
 
     def _choose_behavior(self) -> Callable[[Any, Any], Any]:
         if inspect.iscoroutinefunction(self._behavior):
