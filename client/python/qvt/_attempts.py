@@ -127,8 +127,9 @@ class Attempts:
         return await within(limit_s, _qvtctl.ask_async(self._question()), TimeoutError)
 
     def _question(self) -> bytes:
-        traits = (b"k" if self._has_key else b"") + (b"s" if self._is_streamed else b"")
-        line = b"next\t%s\t%s\t%s\t%s\t%s\n" % (self._service._fields, self._request, traits, self._outcome, self._state)
+        is_spent = self._is_streamed and self._outcome != b"unreached"  # such an attempt has not read the stream
+        traits = (b"k" if self._has_key else b"") + (b"s" if is_spent else b"")
+        line = b"\t".join((b"next", self._service._fields, self._request, traits, self._outcome, self._state)) + b"\n"
         if len(line) > LINE_MAX_BYTES:
             raise SetupError("qvt-actor is too long")
         return line

@@ -16,31 +16,23 @@ _MISSING = (
     "To work without it, give each service a fixed address, as in QVT_FIXED=pricing=localhost:8080"
 )
 
-# The shell starts qvtctl in the background, and exits. So os.wait() in the program never waits for qvtctl, and a killed
-# qvtctl is not the program's zombie. A shell gives background commands no stdin, unless it comes from another number.
-_SHELL = "/bin/sh"
-_DETACH = 'exec 3<&0; "$@" <&3 3<&- &'
-
 
 class Child:
-    """A running qvtctl. It ends when this process and all of its forks have closed the other end of its stdin."""
+    """A running qvtctl. It ends when this process and all of its forks have closed the other end of its stdin.
 
-    _stdin: socket.socket | None = None
+    Its streams are sockets, because their timeouts also work with gevent, and because a fork can see when they close.
+    """
 
     def __init__(self, timeout_s: float) -> None:
+        self._process: subprocess.Popen[bytes] | None = None
+        self._stdin: socket.socket | None = None
         command = [_find_qvtctl(), "route", "local", _name_of_program()]
-        self._stdin, its_stdin = socket.socketpair()
-        self._stdin.setblocking(False)
 
         try:
-            with its_stdin:
-                self.access = _start(command, its_stdin, timeout_s)
+            self.access = self._start(command, timeout_s)
         except OSError as error:
-            self.close()
+            self.end()
             raise SetupError(f"{command[0]} did not start: {error}") from error
-        except BaseException:
-            self.close()
-            raise
 
     def is_alive(self) -> bool:
         try:
@@ -48,11 +40,34 @@ class Child:
         except OSError as error:
             return isinstance(error, BlockingIOError)
 
-    def close(self) -> None:
+    def end(self) -> None:
+        """Leaves no zombie. In a fork, Popen finds that the process is not its child, and sends no signal."""
+        if self._process is not None:
+            self._process.kill()
+            self._process.wait()
+
+    def __del__(self) -> None:
         if self._stdin is not None:
             self._stdin.close()
+        if self._process is not None:
+            self._process.returncode = 0  # Popen would warn that it still runs, but forks may still need it
 
-    __del__ = close
+    def _start(self, command: list[str], timeout_s: float) -> Access:
+        (stdin, stdout, stderr), its_streams = zip(*(socket.socketpair() for _ in range(3)))
+        self._stdin = stdin
+        stdin.setblocking(False)
+
+        with stdout, stderr:
+            try:
+                self._process = _spawn(command, *(stream.fileno() for stream in its_streams))
+            finally:
+                for stream in its_streams:
+                    stream.close()
+
+            access = Access.parse(_read_all(stdout, timeout_s).strip())
+            if access is None:
+                raise OSError(_read_all(stderr, timeout_s).decode(errors="replace").strip() or "it gave no reason")
+            return access
 
 
 def _find_qvtctl() -> str:
@@ -68,34 +83,14 @@ def _name_of_program() -> str:
     """The name under which the tracker lists this caller."""
     script = Path(sys.argv[0] if sys.argv else "")
     name = script.parent.name if script.name == "__main__.py" else script.name
-    return name if name and not name.startswith("-") else "python"
+    return name if name and name.isprintable() and not name.startswith("-") else "python"
 
 
-def _start(command: list[str], stdin: socket.socket, timeout_s: float) -> Access:
-    has_shell = os.path.exists(_SHELL)
-    stdout, its_stdout = socket.socketpair()
-    stderr, its_stderr = socket.socketpair()
-
-    with stdout, stderr:
-        # The new session keeps the terminal's Ctrl-C away. SIGPIPE stays ignored, because stderr is closed below.
-        with its_stdout, its_stderr:
-            for each in stdin, its_stdout, its_stderr:
-                os.set_blocking(each.fileno(), True)  # gevent's sockets never block
-            process = subprocess.Popen(
-                [_SHELL, "-c", _DETACH, "sh", *command] if has_shell else command,
-                stdin=stdin.fileno(),
-                stdout=its_stdout.fileno(),
-                stderr=its_stderr.fileno(),
-                start_new_session=True,
-                restore_signals=False,
-            )
-        if has_shell:
-            process.wait()
-
-        access = Access.parse(_read_all(stdout, timeout_s).strip())
-        if access is None:
-            raise OSError(_read_all(stderr, timeout_s).decode(errors="replace").strip() or "it gave no reason")
-        return access
+def _spawn(command: list[str], stdin: int, stdout: int, stderr: int) -> "subprocess.Popen[bytes]":
+    """The new session keeps the terminal's Ctrl-C away. SIGPIPE stays ignored, because nobody reads stderr later."""
+    return subprocess.Popen(
+        command, stdin=stdin, stdout=stdout, stderr=stderr, start_new_session=True, restore_signals=False
+    )
 
 
 def _read_all(stream: socket.socket, timeout_s: float) -> bytes:

@@ -44,7 +44,10 @@ class _Pool:
         if not self._starting.acquire(timeout=ANSWER_S):
             raise TimeoutError("it does not start")
         try:
-            if _child is None or not _child.is_alive():
+            if _child is not None and not _child.is_alive():
+                _child.end()
+                _child = None
+            if _child is None:
                 _child = Child(ANSWER_S)
                 _declare_again(_child.access)
             return _child.access
