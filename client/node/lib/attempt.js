@@ -1,4 +1,4 @@
-// One attempt of a call, as a handler for undici. It passes a response on to fetch, and finds out how the attempt ended.
+// One attempt of a call, as a handler for undici. It passes a response on to fetch, and notes how the attempt ends.
 
 /** @import { Dispatcher } from 'undici' */
 
@@ -109,7 +109,7 @@ export class Attempt {
     const outcome = this.#outcomeOf(error, Boolean(controller?.aborted));
     this.#result.resolve({ outcome, error });
 
-    // fetch hears of the error only if no other attempt can follow. It knows already if the call was cancelled.
+    // fetch hears of the error only if no other attempt can follow. A cancelled call gets the reason instead.
     if (this.isAnswered || (!outcome && !this.#isCancelled())) this.#handler.onResponseError(controller, error);
   }
 

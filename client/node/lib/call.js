@@ -94,7 +94,15 @@ export class Call {
     const listener = signal && addAbortListener(signal, () => this.#onSignal(signal));
 
     // fetch aborts after a signal, if the request's body fails, and if the program cancels the response's body.
-    const controller = /** @type {Dispatcher.DispatchController} */ ({ abort: (reason) => this.#abort(reason) });
+    const controller = /** @type {Dispatcher.DispatchController} */ ({
+      abort: (reason) => {
+        if (this.#isAborted) return;
+
+        this.#isAborted = true;
+        this.#attempt?.abort(reason, this.#hasTimedOut);
+        if (!this.#attempt?.isAnswered) handler.onResponseError(controller, reason);
+      },
+    });
     handler.onRequestStart(controller, undefined);
 
     this.#run(options, handler)
@@ -113,12 +121,6 @@ export class Call {
     } else {
       abort();
     }
-  }
-
-  /** @param {Error} reason */
-  #abort(reason) {
-    this.#isAborted = true;
-    this.#attempt?.abort(reason, this.#hasTimedOut);
   }
 
   get #hasTimedOut() {

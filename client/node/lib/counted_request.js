@@ -1,5 +1,5 @@
 // Tells the wrapper when a request begins and how it ends. If the wrapper is dead or stopped, requests go uncounted.
-import { escapeField } from './lines.js';
+import { formatLine } from './lines.js';
 import { connectToWrapper } from './qvtctl.js';
 
 /** @import { IncomingHttpHeaders } from 'node:http' */
@@ -34,8 +34,8 @@ export function prepareCounting() {
 }
 
 /** @param {string | string[] | undefined} value */
-function field(value) {
-  return value ? escapeField(String(value).slice(0, FIELD_MAX_BYTES)) : '';
+function cut(value = '') {
+  return String(value).slice(0, FIELD_MAX_BYTES);
 }
 
 export class CountedRequest {
@@ -64,8 +64,8 @@ export class CountedRequest {
     if (!open || open.isFull) return undefined;
 
     const request = new CountedRequest(open);
-    const agentAndSlot = `${field(headers['user-agent'])}\t${field(headers['qvt-slot'])}`;
-    open.tell(`begin\t${request.#id}\t${field(headers['qvt-actor'])}\t${field(method)}\t${field(path)}\t${agentAndSlot}\n`);
+    const fields = [headers['qvt-actor'], method, path, headers['user-agent'], headers['qvt-slot']];
+    open.tell(formatLine('begin', String(request.#id), ...fields.map(cut)));
     return request;
   }
 

@@ -9,7 +9,7 @@ const SPECIAL = /[\\\t\n\0]/g;
 const ESCAPES = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\0': '\\0' };
 
 /** @param {string} field */
-export function escapeField(field) {
+function escapeField(field) {
   return field.replace(SPECIAL, (character) => ESCAPES[character]);
 }
 

@@ -81,14 +81,16 @@ export function watchResponse(counted, response, socket) {
   before(response, 'write', onSend);
   before(response, 'end', onSend);
 
+  // The program may pass the ECONNRESET of another connection, which would look like the caller's.
+  before(response, 'destroy', () => socket.writable && counted.end('failed'));
+
   function onSent() {
     counted.end(response.statusCode);
     caller.onClose.delete(onClose);
   }
 
   function onClose() {
-    // The program may destroy a response with the ECONNRESET of another connection.
-    if (!caller.hasLeft || response.errored) return counted.end('failed');
+    if (!caller.hasLeft) return counted.end('failed');
     counted.end(counted.hasResponded ? response.statusCode : 'left');
   }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints the console, its tests, the web programs, the manual's search and the examples in Node.
-# Checks the types of the Node callers, and the console's types against generated/openapi.json.
+# Lints the console, the package for Node, their tests, the web programs, the manual's search and the examples.
+# Checks the types of the package and of route.js, and the console's types against generated/openapi.json.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 here=tests/integration/console
@@ -12,4 +12,6 @@ tsc=$here/node_modules/typescript-7/bin/tsc
 openapi-typescript generated/openapi.json --output build/console/openapi.d.ts
 $tsc --project $here
 $tsc --project $here/tsconfig.examples.json
-eslint --config $here/eslint.config.js server/console $here tests/integration/web_programs tools/manual examples/node
+$tsc --project tests/integration/packages
+eslint --config $here/eslint.config.js server/console client/node $here tests/integration/{packages,web_programs} \
+    tools/manual examples/{express,node}

@@ -10,4 +10,10 @@ export default [
   },
   { files: ['tests/**'], languageOptions: { globals: globals.node } },
   { files: ['examples/**'], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
+  { files: ['examples/express/**'], languageOptions: { sourceType: 'module' } },
+  {
+    files: ['client/node/**/*.js', 'tests/integration/packages/**/*.js'],
+    languageOptions: { globals: globals.node },
+    rules: { 'max-len': ['error', 120] },
+  },
 ];
