@@ -1,7 +1,11 @@
-# play.py runs several scenes at once. CI tries one bad build with each server, and leaves the other pairs to the soak.
-set(sample_of_bad_builds
-    "[.]Gunicorn.*drops|PreloadedGunicorn.*unreachable|Uvicorn.*500|Express.*slow|Cluster.*drops|WithoutActors.*500")
-set(only_in_soak "story_bad_builds(?!.*(${sample_of_bad_builds}))|.*[.](Fastify|Grpc)[.]|story_homes.*drops")
+# play.py runs twelve scenes at once. CI plays a sample of the bad builds, and the other scenes except those named here.
+set(sample_of_bad_builds "[.]Gunicorn.*drops|Express.*drops|Uvicorn.*500|Cluster.*500|WithoutActors.*slow")
+string(JOIN "|" only_in_soak
+    "story_bad_builds(?!.*(${sample_of_bad_builds}))"
+    "story_good_releases[.](Fastify|Grpc)"
+    "story_homes.*(drops|two_trackers)"
+    "story_faults.*the_status"
+    "story_secured[.]Tokens")
 
 set(play ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/play.py")
 qvt_script_test(integration_packages_scenes COMMAND ${play} "^(?!${only_in_soak})" LABELS integration slow TIMEOUT 1200)

@@ -7,4 +7,4 @@ from pathlib import Path
 from imports import side_by_side
 
 if __name__ == "__main__":
-    sys.exit(side_by_side.main(__doc__, Path(__file__).resolve().parent, "story_*.py", at_once=8))
+    sys.exit(side_by_side.main(__doc__, Path(__file__).resolve().parent, "story_*.py", at_once=12))

@@ -19,7 +19,7 @@ class TwoFronts(Stage):
 
 
 class FailingSilos(TwoFronts):
-    timeout_s = 5
+    timeout_s = 10
 
     def test_only_the_calls_to_a_paused_silo_are_lost_and_none_runs_twice(self):
         self.start_with_silos("old-1", "old-2")

@@ -25,7 +25,7 @@ class Needs(Stage):
         without_mode = self.start_front(server=servers.EXPRESS, need={"version": "1.0.0"})
         self.wait_for_silos("new-1")
         self.wait_for_ports()
-        self.assertRegex(without_mode.call().error, "^not run: .*version")
+        harness.until(lambda: "NO_COMPATIBLE_VERSION" in without_mode.call().error, what="an error that names the reason")
 
         self.ctl("policy", "update", "--mode=minor")
         harness.until(lambda: without_mode.call().silo == "new-1", what="an answer in the mode of the policy")
