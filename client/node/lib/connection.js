@@ -55,7 +55,7 @@ export class Connection {
     // A Unix socket connects at once. If that has failed, so does the write.
     // @ts-expect-error Node has no public name for the descriptor.
     this.#descriptor = this.#socket._handle?.fd;
-    this.#write(formatLine('hello', PROTOCOL_VERSION, secret));
+    this.#write(formatLine('hello', [PROTOCOL_VERSION, secret]));
   }
 
   get isOpen() {
@@ -73,10 +73,26 @@ export class Connection {
    * @param {string} line
    */
   tell(line) {
-    if (!this.isOpen) return;
+    this.keep(line);
+    this.flush();
+  }
 
-    this.#backlog += line;
-    if (this.#isProven && !this.#writeRetry) this.#flush();
+  /**
+   * Keeps a line, and sends it together with the next one.
+   *
+   * @param {string} line
+   */
+  keep(line) {
+    if (this.isOpen) this.#backlog += line;
+  }
+
+  /** Sends the lines that wait, as far as qvtctl takes them. */
+  flush() {
+    while (this.#backlog && this.#isProven && !this.#writeRetry && this.isOpen) {
+      const written = this.#write(this.#backlog.slice(0, WRITE_MAX_BYTES));
+      this.#backlog = this.#backlog.slice(written);
+      if (written === 0) this.#writeRetry = setTimeout(() => this.#retryWrite(), WRITE_RETRY_MS).unref();
+    }
   }
 
   /**
@@ -116,17 +132,9 @@ export class Connection {
     }
   }
 
-  #flush() {
+  #retryWrite() {
     this.#writeRetry = undefined;
-
-    while (this.isOpen && this.#backlog) {
-      const written = this.#write(this.#backlog.slice(0, WRITE_MAX_BYTES));
-      if (written === 0) {
-        this.#writeRetry = setTimeout(() => this.#flush(), WRITE_RETRY_MS).unref();
-        return;
-      }
-      this.#backlog = this.#backlog.slice(written);
-    }
+    this.flush();
   }
 
   /**
@@ -173,7 +181,7 @@ export class Connection {
     }
 
     this.#isProven = true;
-    this.#flush();
+    this.flush();
   }
 
   #close() {

@@ -16,7 +16,7 @@ import { watchResponse, watchStream } from './responses.js';
 /** @type {WeakMap<object, Set<string>>} The servers that count, each with the paths that it ignores. */
 const ignoredPaths = new WeakMap();
 
-let hasSubscribed = false;
+let isPrepared = false;
 
 /**
  * node:http2 does not export the classes of its servers.
@@ -84,10 +84,11 @@ function onHttp1Request(message) {
 
 /** @param {NetServer} server */
 function startCounting(server) {
-  prepareCounting();
-
-  if (!hasSubscribed) subscribe('http.server.request.start', onHttp1Request);
-  hasSubscribed = true;
+  if (!isPrepared) {
+    isPrepared = true;
+    prepareCounting();
+    subscribe('http.server.request.start', onHttp1Request);
+  }
 
   if (!isHttp2Server(server)) return;
   server.prependListener('stream', (stream, headers) => {

@@ -3,19 +3,26 @@
 
 export const LINE_MAX_BYTES = 16_384;
 
-const SPECIAL = /[\\\t\n\0]/g;
+const SPECIAL = /[\\\t\n\0]/;
+const EACH_SPECIAL = new RegExp(SPECIAL, 'g');
 
 /** @type {Record<string, string>} */
 const ESCAPES = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\0': '\\0' };
 
 /** @param {string} field */
 function escapeField(field) {
-  return field.replace(SPECIAL, (character) => ESCAPES[character]);
+  // Few fields need an escape, and the test is several times faster than the replacement.
+  return SPECIAL.test(field) ? field.replace(EACH_SPECIAL, (character) => ESCAPES[character]) : field;
 }
 
-/** @param {string[]} fields */
-export function formatLine(...fields) {
-  return `${fields.map(escapeField).join('\t')}\n`;
+/**
+ * @param {string} verb
+ * @param {string[]} fields
+ */
+export function formatLine(verb, fields) {
+  let line = verb;
+  for (const field of fields) line += `\t${escapeField(field)}`;
+  return `${line}\n`;
 }
 
 /** @param {string} text */

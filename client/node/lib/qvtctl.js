@@ -1,4 +1,5 @@
-// The way to qvtctl, which is this program's wrapper or else its child. Each thread has one connection.
+// The way to qvtctl, which is this program's wrapper or else its child. Each thread has one connection for all
+// its calls.
 //
 // If the connection closes, the open questions are asked again over a new one. qvtctl keeps nothing for a call, so
 // that is safe. A child lives as long as its connection, and each new child is told all needs again.
@@ -22,21 +23,15 @@ let wrapper;
 let child;
 
 export function hasWrapper() {
-  return Boolean(wrapper || process.env.QVT_SOCKET);
+  return Boolean(process.env.QVT_SOCKET);
 }
 
-/** Returns the connection to the wrapper, and opens a new one if the last has closed. */
 export function connectToWrapper() {
-  if (wrapper?.isOpen) return wrapper;
-
   const address = process.env.QVT_SOCKET ?? '';
   if (!/^[^:]{1,100}:[^:]+:[^:]+$/.test(address)) {
     throw new SetupError('QVT_SOCKET must have the form NAME:SECRET:PROOF. Only `qvtctl silo run` should set it');
   }
-
-  wrapper = new Connection(address);
-  declareAll(wrapper);
-  return wrapper;
+  return new Connection(address);
 }
 
 async function connectToNewChild() {
@@ -50,14 +45,16 @@ async function connectToNewChild() {
     // The program must stay a caller even if it makes no call for a long time.
     setTimeout(() => connect().catch(ignore), RESTART_PAUSE_MS).unref();
   });
-  declareAll(connection);
+
+  for (const line of needs) connection.ask(line).catch(ignore);
   return connection;
 }
 
 /** Resolves with undefined if the child was killed while it started. */
 async function connect() {
-  if (hasWrapper()) return connectToWrapper();
+  if (wrapper?.isOpen) return wrapper;
   if (child) return child;
+  if (hasWrapper()) return (wrapper = connectToWrapper());
 
   let connection;
   try {
@@ -71,11 +68,6 @@ async function connect() {
 
 /** Nobody waits for a declaration. If it fails, the service's first call meets the same error, and throws it. */
 function ignore() {}
-
-/** @param {Connection} connection */
-function declareAll(connection) {
-  for (const line of needs) connection.ask(line).catch(ignore);
-}
 
 /** @param {string} line */
 async function askUntilAnswered(line) {
@@ -106,7 +98,7 @@ function checkLength(line) {
  * @param {string[]} service The five fields of the service.
  */
 export function declare(service) {
-  const line = formatLine('need', ...service);
+  const line = formatLine('need', service);
   checkLength(line);
   if (needs.has(line)) return;
 
@@ -123,7 +115,7 @@ export function declare(service) {
  */
 export function askNext(fields) {
   return new Promise((resolve, reject) => {
-    const line = formatLine('next', ...fields);
+    const line = formatLine('next', fields);
     checkLength(line);
 
     const stopTimer = startTimer(ANSWER_TIMEOUT_MS, () => resolve(['stop', 'qvtctl has not answered for 5 s']));

@@ -13,7 +13,7 @@ import { errorMonitor } from 'node:events';
 /**
  * @typedef {object} Caller The other end of a connection.
  * @property {boolean} hasLeft Whether it has closed or broken the connection before the program did.
- * @property {Set<() => void>} onClose What its open requests do when the connection closes.
+ * @property {(() => void)[]} onClose What its open requests do when the connection closes, oldest first.
  */
 
 // The codes of errors that a caller causes: it resets the connection, is too slow, or breaks the protocol.
@@ -25,7 +25,7 @@ const callers = new WeakMap();
 /** @param {Socket} socket */
 function watchCaller(socket) {
   /** @type {Caller} */
-  const caller = { hasLeft: false, onClose: new Set() };
+  const caller = { hasLeft: false, onClose: [] };
 
   // These listeners run before those of the server, which close the program's side too.
   /** @this {Socket} */
@@ -76,30 +76,37 @@ export function watchResponse(counted, response, socket) {
   const caller = callers.getOrInsertComputed(socket, watchCaller);
 
   // writeHead sends nothing, so it does not begin the response.
-  const onSend = () => socket.writable && counted.respond();
-  before(response, 'flushHeaders', onSend);
-  before(response, 'write', onSend);
-  before(response, 'end', onSend);
+  const onPart = () => socket.writable && counted.respondInParts();
+  before(response, 'flushHeaders', onPart);
+  before(response, 'write', onPart);
 
   // The program may pass the ECONNRESET of another connection, which would look like the caller's.
   before(response, 'destroy', () => socket.writable && counted.end('failed'));
 
   function onSent() {
-    counted.end(response.statusCode);
-    caller.onClose.delete(onClose);
+    counted.endWithStatus(response.statusCode);
+    caller.onClose.shift(); // A connection sends its responses in order.
   }
 
   function onClose() {
     if (!caller.hasLeft) return counted.end('failed');
-    counted.end(counted.hasResponded ? response.statusCode : 'left');
+    if (!counted.hasResponded) return counted.end('left');
+    counted.endWithStatus(response.statusCode);
   }
 
-  // The kernel takes a small response within end(). Count it then, because the program may exit before 'finish'.
-  response.on('prefinish', () => socket.writable && socket.writableLength === 0 && onSent());
-  response.on('finish', () => socket.destroyed || onSent());
+  // end() emits this event. The kernel has a small response by then, and the program may exit before 'finish'.
+  response.on('prefinish', () => {
+    if (!socket.writable) return;
+
+    counted.respond();
+    if (socket.writableLength === 0) return onSent();
+
+    counted.respondInParts();
+    response.on('finish', () => socket.destroyed || onSent());
+  });
 
   // A pipelined response that waits for its turn gets no 'close' of its own.
-  caller.onClose.add(onClose);
+  caller.onClose.push(onClose);
 }
 
 /**
@@ -113,7 +120,7 @@ export function watchStream(counted, stream) {
   if (!session || session.destroyed) return counted.end('left');
   const caller = callers.getOrInsertComputed(session.socket, watchCaller);
 
-  const onSend = () => stream.closed || counted.respond();
+  const onSend = () => stream.closed || counted.respondInParts();
   before(stream, 'respond', onSend);
   before(stream, 'respondWithFD', onSend);
   before(stream, 'respondWithFile', onSend);
@@ -129,5 +136,8 @@ export function watchStream(counted, stream) {
     if (!hasCallerBrokenSession && !stream.writableFinished) onCutOff();
   });
 
-  stream.on('close', () => counted.end(stream.headersSent ? Number(stream.sentHeaders[':status']) : 'left'));
+  stream.on('close', () => {
+    if (!stream.headersSent) return counted.end('left');
+    counted.endWithStatus(stream.sentHeaders[':status']);
+  });
 }

@@ -14,4 +14,4 @@ $tsc --project $here
 $tsc --project $here/tsconfig.examples.json
 $tsc --project tests/integration/packages
 eslint --config $here/eslint.config.js server/console client/node $here tests/integration/{packages,web_programs} \
-    tools/manual examples/{express,node}
+    tests/bench/clients tools/manual examples/{express,node}

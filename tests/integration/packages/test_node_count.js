@@ -235,6 +235,22 @@ describe('programs', { concurrency: true }, () => {
     await until(() => ownRelay.lines.some((fields) => fields[4] === '/crash'));
   });
 
+  test('a busy worker that exits after its response has ended each request', async () => {
+    const ownRelay = await startRelay(tracker);
+
+    async function main({ count }) {
+      const { createServer } = await import('node:http');
+      const server = createServer(({ url }, response) => response.end() && url === '/last' && process.exit());
+      count(server).listen(0, '127.0.0.1', () => console.log(String(server.address().port)));
+    }
+    const program = new Program(main, null, { QVT_SOCKET: ownRelay.address });
+    const socket = connect(await program.line(0));
+    for (const path of ['/', '/', '/', '/last']) await once(send(socket, path), 'data');
+
+    await program.output();
+    await until(() => ownRelay.lines.filter(([verb, , result]) => verb === 'end' && result === '200').length === 4);
+  });
+
   test('a wrapper that is dead or reads nothing fails no request, and lets the program end', async () => {
     const stopped = await listenAsQvtctl((socket) => socket.pause().write('hello\t1\tproof\n'));
 
