@@ -24,7 +24,8 @@ export async function sendOrder(call, actor) {
   note('sent', call);
   try {
     const signal = AbortSignal.timeout(1000 * TIMEOUT_S);
-    const answer = await orders.fetch('/orders', { method: 'POST', body: call, headers: { 'qvt-actor': actor }, signal });
+    const headers = { 'qvt-actor': actor };
+    const answer = await orders.fetch('/orders', { method: 'POST', body: call, headers, signal });
     const text = await answer.text();
     return answer.ok ? { status: 200, text } : { status: 502, text: `status ${answer.status}` };
   } catch (error) {
