@@ -23,14 +23,15 @@ struct request {
 
 /* ---- counting ---- */
 
-/* As at the proxy, a path gets its own name only if several users have asked for it. It may hold a secret otherwise. */
+/* As at the proxy, a path gets its own name only if several users have asked for it. It may hold a secret otherwise.
+ * "": the request counts without a name. */
 static const char *choose_endpoint(struct served *served, const struct request *request)
 {
     if (served->endpoints == NULL) {
         served->endpoints = calloc(1, sizeof *served->endpoints);
     }
     if (served->endpoints == NULL) {
-        return ENDPOINT_OTHER_NAME;
+        return "";
     }
 
     bool is_new;
@@ -38,7 +39,7 @@ static const char *choose_endpoint(struct served *served, const struct request *
     const uint16_t slot = (uint16_t)rollout_slot(actor_type, qvt_slice_text(request->actor));
     const size_t place =
         endpoint_table_use(served->endpoints, request->endpoint.text, slot, VOTER_NAME_USERS_MIN, &is_new);
-    return place == ENDPOINT_OTHER ? ENDPOINT_OTHER_NAME : request->endpoint.text;
+    return place == ENDPOINT_OTHER ? "" : request->endpoint.text;
 }
 
 /* Nobody knows which actor type a request was for, so each type of the silo gets it, as with --calls. */

@@ -8,6 +8,7 @@ qvt_fuzz(json SOURCES json.c LINK qvt_json_messages qvt_json qvt_base)
 qvt_fuzz(json_request SOURCES json_request.c LINK qvt_json_messages qvt_json qvt_base)
 qvt_fuzz(generator SOURCES generator.c LINK qvt_generator qvt_base)
 qvt_fuzz(credentials SOURCES credentials.c LINK qvt_identity qvt_base)
+qvt_fuzz(local_line SOURCES local_line.c LINK qvtctl_parts)
 qvt_fuzz(tls SOURCES tls.c LINK qvt_rpc test_certificates)
 
 if(NOT QVT_FUZZ)

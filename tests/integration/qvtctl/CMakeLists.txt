@@ -14,7 +14,7 @@ qvtctl_tests(FILES
     mistaken_commands unregister upgrades text usability balance pipelines release guard services going_back problems findings apply settings
     run policy_update saved_callers)
 qvtctl_tests(soak FILES advice_obstacles)
-qvtctl_tests(FILES build_names causes safe_defaults terminal_lists write_warnings run_surroundings)
+qvtctl_tests(FILES build_names causes safe_defaults terminal_lists write_warnings run_surroundings local_socket)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py")
 qvt_script_test(integration_qvtctl_advice COMMAND ${run} --except FailingCalls Slow LABELS integration)

@@ -3,8 +3,8 @@ set(QVT_FOLDER_LABELS arm64)
 qvt_library(rules_scene SOURCES rollouts/lineups.c scene.c LINK qvt_guard_rules test_support dep::cunit)
 
 foreach(path IN ITEMS
-        address etag health incarnation label_filter limits placement placement_combine placement_match placement_rules
-        placement_sort placement_traits placement_walk position range routes semver watch_names
+        address attempts etag health incarnation label_filter limits placement placement_combine placement_match
+        placement_rules placement_sort placement_traits placement_walk position range routes semver watch_names
         drains/drain
         guard/comparison guard/complaints guard/crashes guard/fallback guard/verdict
         homes/announcement homes/holder_wait homes/home_load homes/home_pace homes/home_plan
