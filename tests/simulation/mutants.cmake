@@ -162,6 +162,21 @@ qvt_mutant(one_complaint_stops common/rules/guard/complaints.c
 qvt_mutant(complaint_holds_for_ever common/rules/guard/complaints.c
     "memory->is_open = false"
     "(void)memory" --services)
+qvt_mutant(unsafe_call_repeated common/rules/attempts.c
+    "outcome == ATTEMPT_LOST && !call.is_safe"
+    "false" --services)
+qvt_mutant(repeats_without_end common/rules/attempts.c
+    "attempts->repeats++"
+    "(void)attempts" --services)
+qvt_mutant(repeats_cost_nothing common/rules/attempts.c
+    "history->debt += ATTEMPTS_CALLS_PER_REPEAT"
+    "(void)history" --services)
+qvt_mutant(first_round_ends_early common/rules/attempts.c
+    "attempts->pause_ms > 0 && attempts->tried_count > 0"
+    "attempts->tried_count > 0" --services)
+qvt_mutant(pauses_without_end common/rules/attempts.c
+    "return since_ms + attempts->patience_ms"
+    "return since_ms + 100 * (int64_t)attempts->patience_ms" --services)
 
 # Mutants for stories with callers.
 qvt_mutant(needed_build_drains server/propose/drains/drain.c

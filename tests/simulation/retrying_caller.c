@@ -1,5 +1,6 @@
 #include "tests/simulation/retrying_caller.h"
 
+#include "base/minmax.h"
 #include "rules/routes.h"
 #include "tests/simulation/world.h"
 
@@ -41,11 +42,19 @@ static struct pick_builds find_builds_for_slot(const service_message *service, u
     return builds;
 }
 
-/* Returns the first silo on the slot's route that the caller does not avoid. If the caller avoids all, returns the
- * first one. Returns NULL if the builds have no silo. */
-static const struct roster_silo *pick_silo_of_builds(const struct retrying_caller *caller, const struct roster *roster,
-                                                     uint32_t builds, uint32_t rank)
+/* What a pick finds on one route. */
+struct route_pick {
+    const struct roster_silo *silo; /* NULL: the route has no silo that the call has not tried. */
+    bool is_avoided;                /* The caller avoids that silo. */
+    bool is_route_silent;           /* The route has silos, and the caller avoids all of them. */
+};
+
+/* Takes the first silo on the slot's route that the caller does not avoid, or else the first one. It skips the silos
+ * that a package's call has tried. */
+static struct route_pick pick_on_route(const struct retrying_caller *caller, const struct team *team, uint32_t builds,
+                                       uint32_t rank)
 {
+    const struct roster *roster = service_judge_eligible_silos(&team->world->services, team);
     const struct roster_silo *silos[STORE_MODEL_RECORDS];
     uint32_t count = 0;
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -53,35 +62,37 @@ static const struct roster_silo *pick_silo_of_builds(const struct retrying_calle
             silos[count++] = &roster->members[i];
         }
     }
-    if (count == 0) {
-        return NULL;
-    }
 
-    for (uint32_t i = 0; i < ROUTE_SILOS_MAX; i++) {
+    struct route_pick pick = {.is_route_silent = count > 0};
+    for (uint32_t i = 0; i < min_u32(count, ROUTE_SILOS_MAX); i++) {
         const struct roster_silo *silo = silos[(rank + i) % count];
-        if (!silence_list_avoids(&caller->silences, silo->incarnation)) {
-            return silo;
+        const bool is_avoided = silence_list_avoids(&caller->silences, silo->incarnation);
+        const bool is_better = pick.silo == NULL || (pick.is_avoided && !is_avoided);
+
+        pick.is_route_silent &= is_avoided;
+        if (is_better && !package_call_has_tried(&caller->packages[team - team->world->teams], silo->incarnation)) {
+            pick.silo = silo;
+            pick.is_avoided = is_avoided;
         }
     }
-    return silos[rank % count];
+    return pick;
 }
 
 /* Picks a silo of the build that has the slot, or of a proven build if the caller avoids those silos. Returns NULL if
- * the slot's build has no silo. */
+ * the slot's build has no silo, or if the call has tried all. */
 static const struct roster_silo *pick_silo(const struct retrying_caller *caller, const struct team *team, uint32_t rank)
 {
-    const struct roster *roster = service_judge_eligible_silos(&team->world->services, team);
     const struct pick_builds builds = find_builds_for_slot(team_find_service(team), rank);
-    const struct roster_silo *silo = pick_silo_of_builds(caller, roster, builds.holders, rank);
-    if (silo == NULL || !silence_list_avoids(&caller->silences, silo->incarnation)) {
-        return silo;
+    const struct route_pick usual = pick_on_route(caller, team, builds.holders, rank);
+    if (!usual.is_route_silent) {
+        return usual.silo;
     }
 
-    const struct roster_silo *spare = pick_silo_of_builds(caller, roster, builds.spares, rank);
-    if (spare == NULL || silence_list_avoids(&caller->silences, spare->incarnation)) {
-        return silo;
+    const struct route_pick spare = pick_on_route(caller, team, builds.spares, rank);
+    if (usual.silo == NULL || (spare.silo != NULL && !spare.is_avoided)) {
+        return spare.silo;
     }
-    return spare;
+    return usual.silo;
 }
 
 /* ---- calls ---- */
@@ -110,16 +121,13 @@ static void plan_next_call(const struct retrying_callers *callers, struct retrie
     }
 }
 
-static void try_call(struct retrying_callers *callers, struct retrying_caller *caller, struct team *team)
+/* Returns whether the silo has answered. If not, the caller waits for it. */
+static bool make_attempt(struct retrying_callers *callers, struct retrying_caller *caller, struct team *team,
+                         const struct roster_silo *silo)
 {
     struct world *world = callers->world;
     struct retried_call *call = &caller->calls[team - world->teams];
     const bool is_quiet = callers->is_quiet[team - world->teams];
-    const struct roster_silo *silo = pick_silo(caller, team, call->rank);
-    if (silo == NULL || call->tries == TRIES_MAX) {
-        plan_next_call(callers, call, is_quiet);
-        return;
-    }
 
     struct pod *pod = find_answering_pod(team, silo);
     const bool is_cut_off = now(callers) < caller->cut_off_until_us && !world->faults_are_over;
@@ -129,7 +137,7 @@ static void try_call(struct retrying_callers *callers, struct retrying_caller *c
         call->tries++;
         call->waits_for = silo->incarnation;
         call->next_action_us = now(callers) + callers->timeout_us;
-        return;
+        return false;
     }
 
     if (!world->has_unreported_calls) {
@@ -137,6 +145,46 @@ static void try_call(struct retrying_callers *callers, struct retrying_caller *c
     }
     reach_judge_note_answer(&world->reach, team, silo->build);
     plan_next_call(callers, call, is_quiet);
+    return true;
+}
+
+static void try_call(struct retrying_callers *callers, struct retrying_caller *caller, struct team *team)
+{
+    const ptrdiff_t index = team - callers->world->teams;
+    struct retried_call *call = &caller->calls[index];
+    const struct roster_silo *silo = pick_silo(caller, team, call->rank);
+
+    if (silo == NULL || call->tries == TRIES_MAX) {
+        plan_next_call(callers, call, callers->is_quiet[index]);
+    } else {
+        (void)make_attempt(callers, caller, team, silo);
+    }
+}
+
+/* A caller that notices a fault at once has got no connection. One that waits first has lost its connection. */
+static void try_package_call(struct retrying_callers *callers, struct retrying_caller *caller, struct team *team)
+{
+    const ptrdiff_t index = team - callers->world->teams;
+    struct retried_call *call = &caller->calls[index];
+    struct package_call *package = &caller->packages[index];
+
+    if (call->waits_for != 0) {
+        call->waits_for = 0;
+        package_call_fail(package, callers->timeout_us == 0 ? ATTEMPT_UNREACHED : ATTEMPT_LOST);
+        if (!package->is_open) {
+            plan_next_call(callers, call, callers->is_quiet[index]);
+            return;
+        }
+    }
+
+    uint32_t pause_ms;
+    package_call_begin(package, callers->world);
+    const struct roster_silo *silo = pick_silo(caller, team, call->rank);
+    switch (package_call_decide(package, callers->world, silo != NULL ? silo->incarnation : 0, &pause_ms)) {
+    case ATTEMPTS_CALL: package->is_open = !make_attempt(callers, caller, team, silo); break;
+    case ATTEMPTS_PAUSE: call->next_action_us = now(callers) + (int64_t)pause_ms * 1000; break;
+    case ATTEMPTS_GIVE_UP: plan_next_call(callers, call, callers->is_quiet[index]); break;
+    }
 }
 
 void retrying_callers_turn(struct retrying_callers *callers, struct team *team)
@@ -151,7 +199,11 @@ void retrying_callers_turn(struct retrying_callers *callers, struct team *team)
         if (call->waits_for != 0 && callers->note_silences) {
             silence_list_note(&caller->silences, call->waits_for);
         }
-        try_call(callers, caller, team);
+        if (callers->world->has_package_callers) {
+            try_package_call(callers, caller, team);
+        } else {
+            try_call(callers, caller, team);
+        }
     }
 }
 
@@ -171,7 +223,7 @@ void retrying_callers_init(struct retrying_callers *callers, struct world *world
     struct dice *dice = &world->dice;
     *callers = (struct retrying_callers){.world = world};
     callers->count = world->watch_count = 1 + dice_roll(dice, RETRYING_CALLERS);
-    callers->note_silences = dice_per_mille(dice, 750);
+    callers->note_silences = dice_per_mille(dice, 750) || world->has_package_callers;
     callers->timeout_us = dice_per_mille(dice, 500) ? 0 : 2000000;
     world_trace(world, "%u callers wait %lld ms for an answer, and report %s", callers->count,
                 (long long)callers->timeout_us / 1000, callers->note_silences ? "silences" : "nothing");

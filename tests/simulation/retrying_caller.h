@@ -6,6 +6,7 @@
 #ifndef QVT_TESTS_SIMULATION_RETRYING_CALLER_H
 #define QVT_TESTS_SIMULATION_RETRYING_CALLER_H
 
+#include "tests/simulation/package_call.h"
 #include "tests/simulation/service_judge.h"
 #include "tests/simulation/silence_list.h"
 
@@ -23,7 +24,8 @@ struct retried_call {
 struct retrying_caller {
     struct silence_list silences;
     struct retried_call calls[TEAMS];
-    int64_t cut_off_until_us; /* Until this time, the caller reaches the trackers but no silo. */
+    struct package_call packages[TEAMS]; /* These decide the attempts if the world has_package_callers. */
+    int64_t cut_off_until_us;            /* Until this time, the caller reaches the trackers but no silo. */
 };
 
 struct retrying_callers {

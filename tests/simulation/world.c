@@ -256,6 +256,7 @@ static void init_world(struct world *world, uint64_t seed, enum story story, boo
     world->has_groups = story == STORY_GROUPS;
     world->has_services = story == STORY_SERVICES || world->has_groups;
     world->has_retrying_callers = story == STORY_SERVICES && seed % UNREACHABLE_SEEDS == 0;
+    world->has_package_callers = world->has_retrying_callers && seed % 2 == 1;
     world->has_unreported_calls = story == STORY_SERVICES && seed % UNREPORTED_SEEDS == 0;
     world->has_version_callers = story == STORY_CALLERS;
     world->has_teams = world->has_services || world->has_version_callers;

@@ -100,6 +100,7 @@ struct world {
     bool has_teams;            /* The story uses the pods of `teams` instead of `silos`. */
     bool has_services;         /* service_judge checks the teams' services. Two of them share an actor type. */
     bool has_retrying_callers; /* The story uses `retrying_callers`, and its bad builds are unreachable. */
+    bool has_package_callers;  /* The `retrying_callers` retry as the packages for Python and Node do. */
     bool has_unreported_calls; /* The silos report none of the calls of `retrying_callers`. */
     bool has_version_callers;  /* The services' callers ask for different versions. */
     bool has_groups;           /* The story uses `group_release` and `group_callers`. */
