@@ -160,17 +160,32 @@ static bool ends_with(const char *name, char separator, const char *end)
     return strcmp(name + start, end) == 0 && (start == 0 || name[start - 1] == separator);
 }
 
+/* If a silo has counted the request, its actor type and a dot stand before the HTTP method. */
+static const char *without_actor_type(const char *name)
+{
+    const char *method = strstr(name, " /");
+    if (method == NULL) {
+        return name;
+    }
+
+    while (method > name && method[-1] != '.') {
+        method--;
+    }
+    return method;
+}
+
 /* The path of an entry is folded too, so a user may copy it from a log. */
 static bool is_named_by(const char *name, const char *entry)
 {
     const char *path = strchr(entry, '/');
-    if (path == NULL || (path != entry && path[-1] != ' ')) {
+    if (path == NULL || (path != entry && path[-1] != ' ') || without_actor_type(entry) != entry) {
         return ends_with(name, '.', entry);
     }
 
     struct endpoint_name folded;
-    endpoint_fold(&folded, text_before(qvt_slice_text(path == entry ? name : entry), ' '), qvt_slice_text(path));
-    return strcmp(name, folded.text) == 0;
+    const char *request = without_actor_type(name);
+    endpoint_fold(&folded, text_before(qvt_slice_text(path == entry ? request : entry), ' '), qvt_slice_text(path));
+    return strcmp(request, folded.text) == 0;
 }
 
 bool endpoint_is_listed(struct endpoint_list list, const char *name)

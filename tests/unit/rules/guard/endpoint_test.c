@@ -63,6 +63,17 @@ static void a_list_names_endpoints_with_or_without_their_method(void)
     CU_ASSERT(endpoint_is_listed(list, "GET /assets/*.js") && !endpoint_is_listed(list, ""));
 }
 
+static void a_request_that_a_silo_has_counted_is_listed_with_or_without_its_type(void)
+{
+    char names[][32] = {"GET /old/7", "/orders/*", "shop.eu.PUT /a.b/*"};
+    const struct endpoint_list list = {(char *[]){names[0], names[1], names[2]}, 3};
+
+    CU_ASSERT(endpoint_is_listed(list, "shop.eu.GET /old/*") && !endpoint_is_listed(list, "shop.PUT /old/*"));
+    CU_ASSERT(endpoint_is_listed(list, "shop.PUT /orders/*") && !endpoint_is_listed(list, "shop.PUT /my/orders/*"));
+    CU_ASSERT(endpoint_is_listed(list, "shop.eu.PUT /a.b/*") && !endpoint_is_listed(list, "cart.PUT /a.b/*"));
+}
+
 SUITE_MAIN("rules/endpoint", SUITE_CASE(requests_fold_without_ids_tokens_and_queries),
            SUITE_CASE(long_names_are_cut_and_stay_valid),
-           SUITE_CASE(a_list_names_endpoints_with_or_without_their_method))
+           SUITE_CASE(a_list_names_endpoints_with_or_without_their_method),
+           SUITE_CASE(a_request_that_a_silo_has_counted_is_listed_with_or_without_its_type))
