@@ -101,9 +101,8 @@ class _Response:
             self._request.end(b"left")
 
         message["headers"] = headers = list(message.get("headers", ()))  # an iterator could be read only once
-        length = next((value for name, value in headers if name.lower() == b"content-length"), None)
         self._status = b"%d" % message["status"]
-        self._missing_bytes = promised_bytes(self._method, message["status"], length)
+        self._missing_bytes = promised_bytes(self._method, message["status"], headers, b"content-length")
 
         # A stream may be silent for long before its first part.
         if self._missing_bytes is None:

@@ -16,7 +16,6 @@ from ._timeouts import within
 CONNECT_S = 1.0
 IDLE_S = 1.0  # gunicorn closes an idle connection after 2 s, and a call that it receives just then is lost
 IDLE_CONNECTIONS_MAX = 64
-UNUSED_SILO_S = 10.0  # after this time, an adapter closes what it has kept for a silo
 REFUSED_STATUS = 421
 _REPORT_S = 0.1  # how long a call that has already failed waits for qvtctl
 

@@ -8,7 +8,7 @@ import sys
 import sysconfig
 from pathlib import Path
 
-from ._connection import Access
+from ._connection import LINE_MAX_BYTES, Access
 from ._errors import SetupError
 
 _MISSING = (
@@ -20,19 +20,24 @@ _MISSING = (
 class Child:
     """A running qvtctl. It ends when this process and all of its forks have closed the other end of its stdin.
 
-    Its streams are sockets, because their timeouts also work with gevent, and because a fork can see when they close.
+    It writes its warnings to the program's stderr. Its stdin and stdout are sockets, because a fork can see when they
+    close, and because their timeouts also work with gevent.
     """
 
     def __init__(self, timeout_s: float) -> None:
         self._process: subprocess.Popen[bytes] | None = None
         self._stdin: socket.socket | None = None
+        self._parent_pid = os.getpid()
         command = [_find_qvtctl(), "route", "local", _name_of_program()]
 
         try:
-            self.access = self._start(command, timeout_s)
-        except OSError as error:
+            access = Access.parse(self._start(command, timeout_s))
+            if access is None:
+                raise OSError(_ask_for_reason(command, timeout_s))
+        except (OSError, subprocess.TimeoutExpired) as error:
             self.end()
-            raise SetupError(f"{command[0]} did not start: {error}") from error
+            raise SetupError(f"{command[0]} did not start: {error}") from None
+        self.access = access
 
     def is_alive(self) -> bool:
         try:
@@ -41,8 +46,8 @@ class Child:
             return isinstance(error, BlockingIOError)
 
     def end(self) -> None:
-        """Leaves no zombie. In a fork, Popen finds that the process is not its child, and sends no signal."""
-        if self._process is not None:
+        """Leaves no zombie."""
+        if self._process is not None and os.getpid() == self._parent_pid:
             self._process.kill()
             self._process.wait()
 
@@ -52,22 +57,19 @@ class Child:
         if self._process is not None:
             self._process.returncode = 0  # Popen would warn that it still runs, but forks may still need it
 
-    def _start(self, command: list[str], timeout_s: float) -> Access:
-        (stdin, stdout, stderr), its_streams = zip(*(socket.socketpair() for _ in range(3)))
-        self._stdin = stdin
-        stdin.setblocking(False)
+    def _start(self, command: list[str], timeout_s: float) -> bytes:
+        """Returns the line that qvtctl has printed. The new session keeps the terminal's Ctrl-C away from it."""
+        self._stdin, its_stdin = socket.socketpair()
+        self._stdin.setblocking(False)
+        stdout, its_stdout = socket.socketpair()
+        stdout.settimeout(timeout_s)
 
-        with stdout, stderr:
-            try:
-                self._process = _spawn(command, *(stream.fileno() for stream in its_streams))
-            finally:
-                for stream in its_streams:
-                    stream.close()
-
-            access = Access.parse(_read_all(stdout, timeout_s).strip())
-            if access is None:
-                raise OSError(_read_all(stderr, timeout_s).decode(errors="replace").strip() or "it gave no reason")
-            return access
+        with stdout, stdout.makefile("rb") as lines:
+            with its_stdin, its_stdout:
+                self._process = subprocess.Popen(
+                    command, stdin=its_stdin.fileno(), stdout=its_stdout.fileno(), start_new_session=True
+                )
+            return lines.readline(LINE_MAX_BYTES).strip()
 
 
 def _find_qvtctl() -> str:
@@ -86,14 +88,7 @@ def _name_of_program() -> str:
     return name if name and name.isprintable() and not name.startswith("-") else "python"
 
 
-def _spawn(command: list[str], stdin: int, stdout: int, stderr: int) -> "subprocess.Popen[bytes]":
-    """The new session keeps the terminal's Ctrl-C away. SIGPIPE stays ignored, because nobody reads stderr later."""
-    return subprocess.Popen(
-        command, stdin=stdin, stdout=stdout, stderr=stderr, start_new_session=True, restore_signals=False
-    )
-
-
-def _read_all(stream: socket.socket, timeout_s: float) -> bytes:
-    stream.settimeout(timeout_s)
-    with stream.makefile("rb") as file:
-        return file.read(4096)
+def _ask_for_reason(command: list[str], timeout_s: float) -> str:
+    """Starts qvtctl once more, to read what it says on stderr."""
+    ended = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout_s)
+    return ended.stderr.decode(errors="replace").strip() or "it gave no reason"

@@ -6,6 +6,7 @@ import os
 import threading
 import time
 from collections.abc import Iterable
+from typing import AnyStr
 
 from ._connection import Access, Connection, join_fields
 from ._errors import SetupError
@@ -82,12 +83,9 @@ _reporter_of_pid: dict[int, _Reporter] = {}
 _ids = itertools.count()
 
 
-def _find_reporter(wrapper: Access) -> _Reporter:
-    pid = os.getpid()
-    if pid not in _reporter_of_pid:
-        _close_inherited()  # uWSGI forks without Python's hooks
-        _reporter_of_pid.setdefault(pid, _Reporter(wrapper))
-    return _reporter_of_pid[pid]
+def _make_reporter(wrapper: Access) -> _Reporter:
+    _close_inherited()  # uWSGI forks without Python's hooks
+    return _reporter_of_pid.setdefault(os.getpid(), _Reporter(wrapper))
 
 
 def _close_inherited() -> None:
@@ -119,7 +117,7 @@ class Request:
 
         limit = _FIELD_MAX_BYTES
         fields = join_fields(actor[:limit], method[:limit], path[:limit], user_agent[:limit], slot[:limit])
-        self._reporter = _find_reporter(wrapper)
+        self._reporter = _reporter_of_pid.get(os.getpid()) or _make_reporter(wrapper)
         self._connection = self._reporter.begin(b"begin\t%d\t%s\n" % (self._id, fields))
         self._began_ns = time.monotonic_ns()
 
@@ -158,11 +156,15 @@ def read_ignore(ignore: Iterable[str]) -> frozenset[str]:
     return frozenset(paths)
 
 
-def promised_bytes(method: str, status: int, content_length: str | bytes | None) -> int | None:
-    """Returns how long the body of a response must be, or None if any length will do (RFC 9112 §6.3)."""
+def promised_bytes(method: str, status: int, headers: Iterable[tuple[AnyStr, AnyStr]], name: AnyStr) -> int | None:
+    """Returns how long the body of a response must be, or None if any length will do (RFC 9112 §6.3).
+
+    `name` is "content-length", in the type of the headers.
+    """
     if method == "HEAD" or status in (204, 304):
         return 0
-    try:
-        return None if content_length is None else int(content_length)
-    except ValueError:
-        return None
+
+    for key, value in headers:
+        if key.lower() == name and value.isascii() and value.isdigit():
+            return int(value)
+    return None

@@ -1,15 +1,16 @@
 """Pools of httpcore that follow the rules of a call. They work with httpcore 0.16 and 1.
 
-Their URLs name a silo's address, and their network backends put the service's name into each TLS handshake.
+A pool connects to one silo, whatever host a URL names. So URLs can name the service, and TLS then checks that name.
 """
 
+import asyncio
 import ssl
 from collections.abc import Awaitable
 from typing import Any
 
 import httpcore
 
-from ._attempts import IDLE_CONNECTIONS_MAX, IDLE_S
+from ._attempts import IDLE_CONNECTIONS_MAX, IDLE_S, split_address
 from ._timeouts import within
 
 try:
@@ -22,48 +23,37 @@ except ImportError:
 _LIMITS = {"max_connections": None, "max_keepalive_connections": IDLE_CONNECTIONS_MAX, "keepalive_expiry": IDLE_S}
 
 
-def make_pool(context: ssl.SSLContext, tls_name: str) -> Any:
-    return httpcore.ConnectionPool(ssl_context=context, network_backend=_Backend(tls_name), **_LIMITS)
+def make_pool(context: ssl.SSLContext, address: str) -> Any:
+    return httpcore.ConnectionPool(ssl_context=context, network_backend=_Backend(address), **_LIMITS)
 
 
-def make_async_pool(context: ssl.SSLContext, tls_name: str) -> Any:
-    return httpcore.AsyncConnectionPool(ssl_context=context, network_backend=_AsyncBackend(tls_name), **_LIMITS)
+def make_async_pool(context: ssl.SSLContext, address: str) -> Any:
+    return httpcore.AsyncConnectionPool(ssl_context=context, network_backend=_AsyncBackend(address), **_LIMITS)
 
 
 class _Backend:
-    def __init__(self, tls_name: str) -> None:
-        self._tls_name = tls_name
+    def __init__(self, address: str) -> None:
+        self._host, self._port = split_address(address)
 
-    def connect_tcp(self, **options: Any) -> "_Stream":
-        return _Stream(SyncBackend().connect_tcp(**options), self._tls_name)
-
-
-class _Stream:
-    def __init__(self, stream: Any, tls_name: str) -> None:
-        self._stream = stream
-        self._tls_name = tls_name
-        self.read = stream.read
-        self.write = stream.write
-        self.close = stream.close
-        self.get_extra_info = stream.get_extra_info
-
-    def start_tls(self, ssl_context: ssl.SSLContext, server_hostname: str, timeout: float) -> Any:
-        return self._stream.start_tls(ssl_context, self._tls_name, timeout)
+    def connect_tcp(self, timeout: float, **_: Any) -> Any:
+        return SyncBackend().connect_tcp(self._host, self._port, timeout)
 
 
 class _AsyncBackend:
-    def __init__(self, tls_name: str) -> None:
-        self._tls_name = tls_name
+    def __init__(self, address: str) -> None:
+        self._host, self._port = split_address(address)
 
-    async def connect_tcp(self, timeout: float, **options: Any) -> "_AsyncStream":
-        stream = await within(timeout, AnyIOBackend().connect_tcp(**options), httpcore.ConnectTimeout)
-        return _AsyncStream(stream, self._tls_name)
+    async def connect_tcp(self, timeout: float, **_: Any) -> "_AsyncStream":
+        # anyio 3 cancels the task in which it connects, and that would look like a cancellation by the program.
+        connecting = asyncio.create_task(AnyIOBackend().connect_tcp(self._host, self._port))
+        return _AsyncStream(await within(timeout, connecting, httpcore.ConnectTimeout))
 
 
 class _AsyncStream:
-    def __init__(self, stream: Any, tls_name: str) -> None:
+    """Replaces the timeouts of httpcore, which can expire only because the event loop was blocked."""
+
+    def __init__(self, stream: Any) -> None:
         self._stream = stream
-        self._tls_name = tls_name
         self.aclose = stream.aclose
         self.get_extra_info = stream.get_extra_info
 
@@ -75,8 +65,8 @@ class _AsyncStream:
 
     async def start_tls(self, ssl_context: ssl.SSLContext, server_hostname: str, timeout: float) -> "_AsyncStream":
         try:
-            stream = await within(timeout, self._stream.start_tls(ssl_context, self._tls_name), TimeoutError)
+            handshake = self._stream.start_tls(ssl_context, server_hostname)
+            return _AsyncStream(await within(timeout, handshake, TimeoutError))
         except Exception as error:  # httpcore 0.16 lets the errors of ssl and anyio pass
             await self.aclose()
             raise httpcore.ConnectError(str(error) or "the TLS handshake failed") from error
-        return _AsyncStream(stream, self._tls_name)

@@ -16,7 +16,8 @@ from ._errors import SetupError
 from ._local import PerLoop, PerProcess
 
 ANSWER_S = 5.0  # qvtctl answers at once, so this time passes only if it is stopped
-_THREADS_MAX = 32  # that ask at the same time, and so need a connection each
+_BLOCK_S = 0.001  # most answers come so soon that waiting for them is cheaper than a turn of the event loop
+_IDLE_CONNECTIONS_MAX = 32
 _RETRY_PAUSES_S = (0, 0.02, 0.1)  # a killed child needs a moment to close all of its sockets
 
 # A fork inherits both, and so it shares the child with its parent.
@@ -25,18 +26,23 @@ _needs: set[bytes] = set()
 
 
 class _Pool:
-    """The connections of one process. Unlike locks, semaphores also work if gevent patches Python later."""
+    """The connections of one process."""
 
     def __init__(self) -> None:
         self.idle: list[Connection] = []
-        self.places = threading.Semaphore(_THREADS_MAX)
-        self._starting = threading.Semaphore()
+        self._starting = threading.Semaphore()  # unlike a lock, it also works if gevent patches Python later
 
     def take(self) -> Connection:
         try:
             return self.idle.pop()
         except IndexError:
             return Connection(find_wrapper() or self._find_child())
+
+    def give_back(self, connection: Connection) -> None:
+        if len(self.idle) < _IDLE_CONNECTIONS_MAX:
+            self.idle.append(connection)
+        else:
+            connection.close()
 
     def _find_child(self) -> Access:
         global _child
@@ -90,16 +96,10 @@ def ask(question: bytes, timeout_s: float = ANSWER_S) -> bytes:
 
 
 def _ask_once(pool: _Pool, question: bytes, deadline: float) -> bytes:
-    if not pool.places.acquire(timeout=deadline - time.monotonic()):
-        raise TimeoutError("it does not answer")
-
-    try:
-        connection = pool.take()
-        answer = _exchange(connection, question, deadline)
-        pool.idle.append(connection)
-        return answer
-    finally:
-        pool.places.release()
+    connection = pool.take()
+    answer = _exchange(connection, question, deadline)
+    pool.give_back(connection)
+    return answer
 
 
 def _exchange(connection: Connection, question: bytes, deadline: float) -> bytes:
@@ -124,23 +124,28 @@ class _Pipeline:
         self._answers: collections.deque[asyncio.Future[bytes]] = collections.deque()
         self._connection: Connection | None = None
 
-    def ask(self, question: bytes) -> asyncio.Future[bytes]:
-        connection = self._connection or self._borrow_connection()
-        answer = self._loop.create_future()
-        self._answers.append(answer)
-
-        try:
+    async def ask(self, question: bytes) -> bytes:
+        if self._connection is None:
+            pool = _pool.get()
+            connection = pool.take()
             connection.send(question)
-        except OSError as error:
-            self._fail(connection, error)
-        return answer
+            if lines := connection.receive(_BLOCK_S):
+                pool.give_back(connection)
+                return lines[0]
+            self._watch(connection)
+        else:
+            with contextlib.suppress(OSError):  # the reader sees the broken connection too
+                self._connection.send(question)
 
-    def _borrow_connection(self) -> Connection:
-        connection = self._connection = _pool.get().take()
+        answer: asyncio.Future[bytes] = self._loop.create_future()
+        self._answers.append(answer)
+        return await answer
+
+    def _watch(self, connection: Connection) -> None:
+        self._connection = connection
         self._loop.add_reader(connection.fileno(), self._on_readable, connection)
         self._heard_at = time.monotonic()
         self._timer = self._loop.call_later(ANSWER_S, self._on_timer, connection)
-        return connection
 
     def _stop_watching(self, connection: Connection) -> None:
         self._loop.remove_reader(connection.fileno())
@@ -164,7 +169,7 @@ class _Pipeline:
 
         if not self._answers:
             self._stop_watching(connection)
-            _pool.get().idle.append(connection)
+            _pool.get().give_back(connection)
 
     def _on_timer(self, connection: Connection) -> None:
         self._on_readable(connection)  # the answers may have arrived while the loop was blocked

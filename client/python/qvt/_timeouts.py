@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 Result = TypeVar("Result")
 
@@ -12,24 +12,31 @@ _GRACE_TURN_S = 0.001
 
 
 async def within(timeout_s: float | None, step: Awaitable[Result], timeout_error: type[Exception]) -> Result:
-    if timeout_s is None:
+    """Does without asyncio.timeout, which in Python 3.11.2 fails in a task that anyio has cancelled before."""
+    task = asyncio.current_task()
+    if timeout_s is None or task is None:
         return await step
 
-    loop = asyncio.get_running_loop()
-    timer: asyncio.TimerHandle
-
-    def on_timer(turns_left: int) -> None:
-        nonlocal timer
-        if turns_left > 0:
-            timer = loop.call_later(_GRACE_TURN_S, on_timer, turns_left - 1)
-        else:
-            limit.reschedule(loop.time())
-
-    timer = loop.call_later(timeout_s, on_timer, _GRACE_TURNS)
+    timer = _Timer(task, timeout_s)
+    earlier_cancels = task.cancelling()
     try:
-        async with asyncio.timeout(None) as limit:
-            return await step
-    except TimeoutError:
-        raise timeout_error("timed out") from None
+        return await step
+    except asyncio.CancelledError:
+        if timer.has_cancelled and task.uncancel() <= earlier_cancels:
+            raise timeout_error("timed out") from None
+        raise
     finally:
-        timer.cancel()
+        timer.handle.cancel()
+
+
+class _Timer:
+    def __init__(self, task: asyncio.Task[Any], timeout_s: float) -> None:
+        self._task = task
+        self.has_cancelled = False
+        self.handle = task.get_loop().call_later(timeout_s, self._on_time, _GRACE_TURNS)
+
+    def _on_time(self, turns_left: int) -> None:
+        if turns_left > 0:
+            self.handle = self._task.get_loop().call_later(_GRACE_TURN_S, self._on_time, turns_left - 1)
+        else:
+            self.has_cancelled = self._task.cancel()

@@ -67,7 +67,6 @@ class Pool(urllib3.HTTPConnectionPool):
     """The connections to one silo. urllib3 itself would reuse a connection after any time."""
 
     ConnectionCls = _Connection
-    used_at = 0.0
 
     def _get_conn(self, timeout: float | None = None) -> Any:
         connection = super()._get_conn(timeout)

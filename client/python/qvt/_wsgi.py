@@ -64,7 +64,7 @@ class _Response:
         self._environ[COUNTED] = True
         try:
             self._body = body = app(self._environ, self._start)
-            if isinstance(body, list | tuple):
+            if isinstance(body, (list, tuple)):
                 self._note_part(sum(map(len, body)), is_last=True)
             elif self._is_file(body):
                 self._note_part(self._missing_bytes or 0, is_last=True)
@@ -82,7 +82,7 @@ class _Response:
     def __iter__(self) -> Iterator[bytes]:
         try:
             for part in self._body:
-                self._note_part(memoryview(part).nbytes, is_last=False)
+                self._note_part(len(part), is_last=False)
                 yield part
         except GeneratorExit:
             raise
@@ -104,9 +104,9 @@ class _Response:
 
         code = status[:3]
         if code.isdecimal():
-            length = next((value for name, value in headers if name.lower() == "content-length"), None)
+            method = self._environ["REQUEST_METHOD"]
             self._status = code.encode()
-            self._missing_bytes = promised_bytes(self._environ["REQUEST_METHOD"], int(code), length)
+            self._missing_bytes = promised_bytes(method, int(code), headers, "content-length")
         return self._write
 
     def _write(self, part: bytes) -> None:

@@ -1,19 +1,21 @@
 """Calls with httpx: httpx.Client(base_url="http://pricing", transport=qvt.httpx.Transport(service))"""
 
+import contextlib
 import functools
 import os
 import ssl
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
 
 import httpcore
 import httpx
 
 from . import _errors
-from ._attempts import CONNECT_S, REFUSED_STATUS, Attempts, Outcome, split_address
+from ._attempts import CONNECT_S, REFUSED_STATUS, Attempts, Outcome
 from ._httpcore import make_async_pool, make_pool
 from ._local import PerLoop, PerProcess
 from ._service import Service
+from ._silos import Silo, Silos
 
 __all__ = ["NotRun", "Transport"]
 
@@ -43,8 +45,8 @@ class Transport(httpx.BaseTransport, httpx.AsyncBaseTransport):
     ) -> None:
         context = _make_tls_context(verify, cert)
         self._service = service
-        self._pool: PerProcess[Any] = PerProcess(lambda: make_pool(context, service.name))
-        self._async_pool: PerLoop[Any] = PerLoop(lambda: make_async_pool(context, service.name))
+        self._silos = PerProcess(lambda: Silos(functools.partial(make_pool, context)))
+        self._async_silos = PerLoop(lambda: Silos(functools.partial(make_async_pool, context)))
         self._elsewhere = PerProcess(lambda: httpx.HTTPTransport(verify=context))
         self._async_elsewhere = PerLoop(lambda: httpx.AsyncHTTPTransport(verify=context))
 
@@ -52,48 +54,44 @@ class Transport(httpx.BaseTransport, httpx.AsyncBaseTransport):
         if self._is_redirected_elsewhere(request):
             return self._elsewhere.get().handle_request(request)
 
-        call = _Call(self._service, request)
-        while True:
-            sent = call.request_for(call.attempts.next_address())
-            try:
-                response = self._pool.get().handle_request(sent)
-            except _BROKEN as error:
-                call.attempts.note(_outcome_of(error), _translate(error))
-                continue
-            except _INVALID as error:
-                raise _translate(error)
+        silos = self._silos.get()
+        for pool in silos.remove_unused():
+            pool.close()
 
-            if response.status != REFUSED_STATUS:
-                return call.response_from(response)
-            response.close()
-            call.attempts.note(b"refused")
+        call = _Call(self._service, request, silos)
+        while True:
+            with call.attempt(call.attempts.next_address()) as pool:
+                response = pool.handle_request(call.sent)
+                if response.status != REFUSED_STATUS:
+                    return call.response_from(response)
+                response.close()
+                call.attempts.note(b"refused")
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         if self._is_redirected_elsewhere(request):
             return await self._async_elsewhere.get().handle_async_request(request)
 
-        call = _Call(self._service, request)
-        while True:
-            sent = call.request_for(await call.attempts.next_address_async())
-            try:
-                response = await self._async_pool.get().handle_async_request(sent)
-            except _BROKEN as error:
-                call.attempts.note(_outcome_of(error), _translate(error))
-                continue
-            except _INVALID as error:
-                raise _translate(error)
+        silos = self._async_silos.get()
+        for pool in silos.remove_unused():
+            await pool.aclose()
 
-            if response.status != REFUSED_STATUS:
-                return call.response_from(response)
-            await response.aclose()
-            call.attempts.note(b"refused")
+        call = _Call(self._service, request, silos)
+        while True:
+            with call.attempt(await call.attempts.next_address_async()) as pool:
+                response = await pool.handle_async_request(call.sent)
+                if response.status != REFUSED_STATUS:
+                    return call.response_from(response)
+                await response.aclose()
+                call.attempts.note(b"refused")
 
     def close(self) -> None:
-        self._pool.get().close()
+        for pool in self._silos.get().remove_all():
+            pool.close()
         self._elsewhere.get().close()
 
     async def aclose(self) -> None:
-        await self._async_pool.get().aclose()
+        for pool in self._async_silos.get().remove_all():
+            await pool.aclose()
         await self._async_elsewhere.get().aclose()
 
     def _is_redirected_elsewhere(self, request: httpx.Request) -> bool:
@@ -105,16 +103,23 @@ class Transport(httpx.BaseTransport, httpx.AsyncBaseTransport):
 class _Call:
     """Translates one call between httpx and httpcore."""
 
-    def __init__(self, service: Service, request: httpx.Request) -> None:
+    def __init__(self, service: Service, request: httpx.Request, silos: Silos) -> None:
         self._service = service
         self._request = request
-        self._headers = request.headers.raw
+        self._silos = silos
+        self._silo: Silo | None = None
 
         timeouts = request.extensions.get("timeout", {})
         connect_s = min(timeouts.get("connect") or CONNECT_S, CONNECT_S)
-        self._extensions = {**request.extensions, "timeout": {**timeouts, "connect": connect_s}}
+        self.sent = httpcore.Request(
+            request.method,
+            httpcore.URL(scheme=request.url.raw_scheme, host=service.name.encode(), target=request.url.raw_path),
+            headers=request.headers.raw,
+            content=request.stream,
+            extensions={**request.extensions, "timeout": {**timeouts, "connect": connect_s}, "sni_hostname": None},
+        )
 
-        named = {name.lower(): value for name, value in self._headers}
+        named = {name.lower(): value for name, value in self.sent.headers}
         self.attempts = Attempts(
             service,
             functools.partial(NotRun, request=request),
@@ -125,28 +130,37 @@ class _Call:
             timeout_s=timeouts.get("read"),
         )
 
-    def request_for(self, address: str) -> Any:
-        request = self._request
-        host, port = split_address(address)
-        url = httpcore.URL(scheme=request.url.raw_scheme, host=host, port=port, target=request.url.raw_path)
-        return httpcore.Request(
-            request.method, url, headers=self._headers, content=request.stream, extensions=self._extensions
-        )
+    @contextlib.contextmanager
+    def attempt(self, address: str) -> Iterator[Any]:
+        """Yields the silo's pool. If the connection fails, it notes that, and raises nothing."""
+        self._silo = self._silos.take(address)
+        try:
+            yield self._silo.client
+        except _BROKEN as error:
+            self.attempts.note(_outcome_of(error), _translate(error))
+        except _INVALID as error:
+            raise _translate(error)
+        finally:
+            if self._silo is not None:
+                self._silos.release(self._silo)
 
     def response_from(self, response: Any) -> httpx.Response:
         request = self._request
         if 300 <= response.status < 400:
             request.extensions = {**request.extensions, _REDIRECTED: (self._service, request.url.host)}
 
-        body = _Body(response.stream, self.attempts)
+        assert self._silo is not None
+        body = _Body(response.stream, self.attempts, functools.partial(self._silos.release, self._silo))
+        self._silo = None  # the body releases it
         return httpx.Response(response.status, headers=response.headers, stream=body, extensions=response.extensions)
 
 
 class _Body(httpx.SyncByteStream, httpx.AsyncByteStream):
     """Reports a body that is cut off. A transport cannot repeat that call, because the program may have read a part."""
 
-    def __init__(self, stream: Any, attempts: Attempts) -> None:
+    def __init__(self, stream: Any, attempts: Attempts, on_close: Callable[[], None]) -> None:
         self._stream = stream
+        self._on_close = on_close
         self._attempts = attempts
 
     def __iter__(self) -> Iterator[bytes]:
@@ -165,9 +179,11 @@ class _Body(httpx.SyncByteStream, httpx.AsyncByteStream):
             raise _translate(error)
 
     def close(self) -> None:
+        self._on_close()
         self._stream.close()
 
     async def aclose(self) -> None:
+        self._on_close()
         await self._stream.aclose()
 
 

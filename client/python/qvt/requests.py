@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import time
 import urllib.parse
 from collections.abc import Iterator
 from typing import Any
@@ -11,9 +10,10 @@ import requests
 import urllib3
 
 from . import _errors
-from ._attempts import REFUSED_STATUS, UNUSED_SILO_S, Attempts, Outcome
+from ._attempts import REFUSED_STATUS, Attempts, Outcome
 from ._local import PerProcess
 from ._service import Service
+from ._silos import Silos
 from ._urllib3 import Pool, Unreached, make_pool
 
 __all__ = ["Adapter", "NotRun"]
@@ -32,16 +32,14 @@ class Adapter(requests.adapters.HTTPAdapter):
     def __init__(self, service: Service) -> None:
         super().__init__()
         self._service = service
-        self._pools: PerProcess[dict[object, Pool]] = PerProcess(dict)
-        self._swept_at = 0.0
+        self._silos = PerProcess(lambda: Silos(self._make_pool))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (self._service,)
 
     def close(self) -> None:
-        pools = self._pools.get()
-        while pools:
-            pools.popitem()[1].close()
+        for pool in self._silos.get().remove_all():
+            pool.close()
 
     def send(
         self,
@@ -65,51 +63,36 @@ class Adapter(requests.adapters.HTTPAdapter):
             timeout_s=timeouts.read_timeout,
         )
 
-        while True:
-            pool = self._find_pool(attempts.next_address(), url.scheme, verify, cert)
-            try:
-                response = self.build_response(request, _send_once(pool, request, url, headers, timeouts))
-                if response.status_code == REFUSED_STATUS:
-                    response.close()
-                    attempts.note(b"refused")
-                    continue
+        silos = self._silos.get()
+        for pool in silos.remove_unused():
+            pool.close()  # a response that is still being read keeps its connection
 
-                if stream:
-                    _report_read_errors(response.raw, attempts)
-                else:
-                    response.content  # reads the body now, while the call can still be repeated
-                return response
+        # A connection that was checked with one `verify` or `cert` never serves a request with another.
+        tls = None if url.scheme == "http" else (verify, tuple(cert) if isinstance(cert, list) else cert)
+        while True:
+            silo = silos.take((attempts.next_address(), tls))
+            try:
+                response = self.build_response(request, _send_once(silo.client, request, url, headers, timeouts))
+                if response.status_code != REFUSED_STATUS:
+                    return _receive_body(response, stream, attempts)
+                response.close()
+                attempts.note(b"refused")
             except Unreached as error:
                 attempts.note(b"unreached", error)
             except (requests.ConnectionError, requests.Timeout, requests.exceptions.ChunkedEncodingError) as error:
                 error.request = request
                 attempts.note(_outcome_of(error), error)
+            finally:
+                silos.release(silo)
 
-    def _find_pool(self, address: str, scheme: str, verify: Any, cert: Any) -> Pool:
-        """A connection that was checked with one `verify` or `cert` never serves a request with another."""
-        pools = self._pools.get()
-        key = address if scheme == "http" else (address, str(verify), str(cert))
+    def _make_pool(self, key: tuple[str, tuple[Any, Any] | None]) -> Pool:
+        address, tls = key
+        if tls is None:
+            return make_pool(address, tls_name=None)
 
-        pool = pools.get(key)
-        if pool is None:
-            pool = make_pool(address, None if scheme == "http" else self._service.name)
-            if scheme != "http":
-                self.cert_verify(pool, "https:", verify, cert)
-
-        now = pool.used_at = time.monotonic()
-        pools[key] = pool
-        if now - self._swept_at > 1:
-            self._swept_at = now
-            _close_unused(pools, now)
+        pool = make_pool(address, tls_name=self._service.name)
+        self.cert_verify(pool, "https:", *tls)
         return pool
-
-
-def _close_unused(pools: dict[object, Pool], now: float) -> None:
-    """A request that is still running keeps its connection."""
-    for key, pool in pools.copy().items():
-        if now - pool.used_at > UNUSED_SILO_S:
-            pools.pop(key, None)
-            pool.close()
 
 
 def _read_timeout(timeout: Any) -> urllib3.Timeout:
@@ -172,6 +155,14 @@ def _send_once(
         raise requests.exceptions.InvalidHeader(error, request=request) from error
     except urllib3.exceptions.HTTPError as error:
         raise requests.ConnectionError(error) from error
+
+
+def _receive_body(response: requests.Response, stream: bool, attempts: Attempts) -> requests.Response:
+    if stream:
+        _report_read_errors(response.raw, attempts)
+    else:
+        response.content  # reads the body now, while the call can still be repeated
+    return response
 
 
 def _outcome_of(error: BaseException) -> Outcome:

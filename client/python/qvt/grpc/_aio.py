@@ -11,10 +11,10 @@ from typing import Any, Self
 import grpc
 
 from .._attempts import Outcome
+from .._silos import Silo, Silos
 from .._timeouts import within
-from ._call import STATE_LAG_S, Call
+from ._call import STATE_LAG_S, Call, is_due_for_renewal
 from ._not_run import NotRun
-from ._silos import Silo, Silos
 
 _READY = grpc.ChannelConnectivity.READY
 _FAILED = grpc.ChannelConnectivity.TRANSIENT_FAILURE
@@ -23,7 +23,7 @@ _running: set[asyncio.Task[None]] = set()  # an event loop keeps only weak refer
 
 
 async def _make_attempts(call: Call, silos: Silos, chosen: asyncio.Future[Any]) -> None:
-    """Gives `chosen` the stock call that the program sees: a stream at once, and a unary call after its last attempt."""
+    """Gives `chosen` the stock call for the program: a stream at once, and a unary call after its last attempt."""
     sent = None
     try:
         while True:
@@ -55,15 +55,17 @@ async def _make_attempts(call: Call, silos: Silos, chosen: asyncio.Future[Any]) 
 
 async def _take_ready_silo(call: Call, silos: Silos) -> Silo:
     for unused in silos.remove_unused():
-        await unused.close()
+        await unused.channel.close()
 
     while True:
-        silo = silos.take(await call.attempts.next_address_async())
+        address = await call.attempts.next_address_async()
+        call.check_open()
+        silo = silos.take(address)
         try:
-            state = silo.channel.get_state(True)
-            if state is _FAILED:
+            state = silo.client.channel.get_state(True)
+            if state is _FAILED and is_due_for_renewal(silo):
                 silo = silos.renew(silo)
-            if state is _READY or await _becomes_ready(silo.channel, call.connect_s()):
+            if state is _READY or await _becomes_ready(silo.client.channel, call.connect_s()):
                 return silo
         except BaseException:
             silos.release(silo)
@@ -91,7 +93,7 @@ async def _outcome_of(sent: Any, call: Call, silo: Silo) -> Outcome | None:
 
     if code is grpc.StatusCode.UNAVAILABLE:
         with contextlib.suppress(TimeoutError):
-            await within(STATE_LAG_S, silo.channel.wait_for_state_change(_READY), TimeoutError)
+            await within(STATE_LAG_S, silo.client.channel.wait_for_state_change(_READY), TimeoutError)
             return b"lost"
     return None
 

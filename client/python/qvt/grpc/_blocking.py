@@ -4,6 +4,7 @@ UNAVAILABLE does not say whether a call has begun. So an attempt is sent only on
 """
 
 import concurrent.futures
+import math
 import time
 from collections.abc import Callable
 from typing import Any, Self
@@ -12,16 +13,17 @@ import grpc
 
 from .._attempts import Outcome
 from .._errors import SetupError
-from ._call import STATE_LAG_S, Call
+from .._silos import Silo, Silos
+from ._call import STATE_LAG_S, Call, is_due_for_renewal
 from ._not_run import NotRun
-from ._silos import Silo, Silos
 
 _READY = grpc.ChannelConnectivity.READY.value[0]
 _FAILED = grpc.ChannelConnectivity.TRANSIENT_FAILURE.value[0]
 
-# Older versions of gRPC notice that a silo has closed the connection only while a thread waits on the channel.
-# That takes up to 1 ms, so a call does it only after this pause.
-_STALE_S = 0.01
+# gRPC 1.51 notices that a silo has closed the connection only while a thread waits on the channel, and 1.71 needs no
+# such help. The wait takes up to 1 ms, so a call does it only after this pause.
+_VERSION = tuple(int(part) for part in grpc.__version__.split(".")[:2])
+_STALE_S = 0.01 if _VERSION < (1, 71) else math.inf
 
 
 def call_and_wait(call: Call, silos: Silos, how: str) -> Any:
@@ -72,15 +74,17 @@ def _start_attempt(call: Call, silos: Silos, how: str, on_done: Callable[[Any, O
 
 def _take_ready_silo(call: Call, silos: Silos) -> Silo:
     for unused in silos.remove_unused():
-        unused.close()
+        unused.channel.close()
 
     while True:
-        silo = silos.take(call.attempts.next_address())
+        address = call.attempts.next_address()
+        call.check_open()
+        silo = silos.take(address)
         try:
             if time.monotonic() - silo.used_at > _STALE_S:
                 _leaves_state(silo, _READY, 0)
             state = _state_of(silo)
-            if state == _FAILED:
+            if state == _FAILED and is_due_for_renewal(silo):
                 silo = silos.renew(silo)
             if state == _READY or _becomes_ready(silo, call.connect_s()):
                 return silo
@@ -94,11 +98,11 @@ def _take_ready_silo(call: Call, silos: Silos) -> Silo:
 
 def _state_of(silo: Silo) -> Any:
     """Also makes an idle channel connect. The public `subscribe` would start a thread for each channel."""
-    return silo.channel._channel.check_connectivity_state(True)
+    return silo.client.channel._channel.check_connectivity_state(True)
 
 
 def _leaves_state(silo: Silo, state: Any, within_s: float) -> bool:
-    return bool(silo.channel._channel.watch_connectivity_state(state, time.time() + within_s).success)
+    return bool(silo.client.channel._channel.watch_connectivity_state(state, time.time() + within_s).success)
 
 
 def _becomes_ready(silo: Silo, within_s: float) -> bool:

@@ -2,19 +2,22 @@
 
 import math
 import time
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import grpc
 
 from .._attempts import CONNECT_S, Attempts
-from .._service import Service
+from .._silos import Silo
 from ._not_run import NotRun
-from ._silos import Silo
+
+if TYPE_CHECKING:
+    from ._channel import Channel
 
 # UNAVAILABLE is an answer if the silo's program has sent it, and a loss if the connection has broken.
 # Only the state of the channel tells them apart, and it can change this much later than the call ends.
 STATE_LAG_S = 0.02
 
+_RECONNECT_S = 0.5
 _DEADLINE_MARGIN_S = 0.02  # gRPC rounds deadlines, and has a clock of its own
 
 
@@ -26,16 +29,33 @@ class Method(NamedTuple):
     serializer: Any
     deserializer: Any
 
-    def on(self, silo: Silo) -> Any:
-        """Returns the stock callable."""
-        return getattr(silo.channel, self.kind)(self.path, self.serializer, self.deserializer)
+
+class Stock:
+    """The stock channel of one silo, with the callables that it has made."""
+
+    def __init__(self, channel: Any) -> None:
+        self.channel = channel
+        self._callables: dict[str, tuple[Method, Any]] = {}
+
+    def find_callable(self, method: Method) -> Any:
+        known = self._callables.get(method.path)
+        if known is None or known[0] != method:
+            made = getattr(self.channel, method.kind)(method.path, method.serializer, method.deserializer)
+            known = self._callables[method.path] = method, made
+        return known[1]
+
+
+def is_due_for_renewal(failed: Silo) -> bool:
+    """gRPC waits ever longer before it reconnects, so a failed channel is replaced."""
+    return time.monotonic() - failed.made_at > _RECONNECT_S
 
 
 class Call:
     def __init__(
-        self, service: Service, method: Method, request: Any, timeout_s: float | None, metadata: Any, **options: Any
+        self, owner: "Channel", method: Method, request: Any, timeout_s: float | None, metadata: Any, **options: Any
     ) -> None:
         self.method = method
+        self.check_open = owner._check_open
         self._request = request
         self._options = options
         self._deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
@@ -44,7 +64,7 @@ class Call:
         named = dict(self._metadata)
         actor = named.get("qvt-actor") or named.get("qvt-actor-bin") or b""
         self.attempts = Attempts(
-            service,
+            owner._service,
             NotRun,
             method="POST",
             actor=actor.encode() if isinstance(actor, str) else actor,
@@ -62,11 +82,11 @@ class Call:
 
     def send(self, silo: Silo, how: str = "__call__") -> Any:
         """`how` names a method of the stock callable, such as `future`."""
-        start = getattr(self.method.on(silo), how)
+        start = getattr(silo.client.find_callable(self.method), how)
         return start(self._request, timeout=self.time_remaining(), metadata=self._metadata, **self._options)
 
     def note_unreached(self, silo: Silo) -> None:
-        self.attempts.note(b"unreached", ConnectionError(f"no connection to {silo.address}"))
+        self.attempts.note(b"unreached", ConnectionError(f"no connection to {silo.key}"))
 
     def has_timed_out(self, code: grpc.StatusCode) -> bool:
         """Before the deadline, DEADLINE_EXCEEDED is an answer of the silo's program."""

@@ -9,10 +9,10 @@ import grpc
 
 from .._local import PerLoop, PerProcess
 from .._service import Service
+from .._silos import Silos
 from . import _blocking
 from ._aio import AioCall
-from ._call import Call, Method
-from ._silos import Silos
+from ._call import Call, Method, Stock
 
 
 def channel(
@@ -30,10 +30,10 @@ def channel(
     return Channel(service, credentials, options, aio)
 
 
-def _open_stock_channel(library: Any, credentials: Any, options: list[tuple[str, Any]], address: str) -> Any:
+def _open_stock_channel(library: Any, credentials: Any, options: list[tuple[str, Any]], address: str) -> Stock:
     if credentials is None:
-        return library.insecure_channel(f"dns:///{address}", options)
-    return library.secure_channel(f"dns:///{address}", credentials, options)
+        return Stock(library.insecure_channel(f"dns:///{address}", options))
+    return Stock(library.secure_channel(f"dns:///{address}", credentials, options))
 
 
 def _is_loop_running() -> bool:
@@ -61,11 +61,20 @@ class Channel(grpc.Channel):
         self._silos = PerProcess(lambda: Silos(functools.partial(_open_stock_channel, grpc, credentials, merged)))
         self._aio_silos = PerLoop(lambda: Silos(functools.partial(_open_stock_channel, grpc.aio, credentials, merged)))
 
+    def _check_open(self) -> None:
+        if self._is_closed:
+            raise ValueError("Cannot invoke RPC on closed channel!")
+
     def _uses_aio(self) -> bool:
         return _is_loop_running() if self._aio is None else self._aio
 
     def _method(
-        self, kind: str, method: str, request_serializer: Any = None, response_deserializer: Any = None, **options: Any
+        self,
+        kind: str,
+        method: str,
+        request_serializer: Any = None,
+        response_deserializer: Any = None,
+        _registered_method: bool = False,  # a hint that newer stubs pass
     ) -> "_Callable":
         return _Callable(self, Method(kind, method, request_serializer, response_deserializer))
 
@@ -91,12 +100,12 @@ class Channel(grpc.Channel):
     def close(self, grace: float | None = None) -> Any:
         """Cancels the open calls. In an event loop, it returns an awaitable, and gives them `grace` seconds."""
         self._is_closed = True
-        for stock in self._silos.get().close():
-            stock.close()
+        for stock in self._silos.get().remove_all():
+            stock.channel.close()
 
         if not _is_loop_running():
             return None
-        return asyncio.gather(*(stock.close(grace) for stock in self._aio_silos.get().close()))
+        return asyncio.gather(*(stock.channel.close(grace) for stock in self._aio_silos.get().remove_all()))
 
     def __enter__(self) -> Self:
         return self
@@ -145,9 +154,7 @@ class _Callable:
         compression: Any = None,
         request_iterator: Any = None,
     ) -> Call:
-        if self._owner._is_closed:
-            raise ValueError("Cannot invoke RPC on closed channel!")
-
+        self._owner._check_open()
         sent = request if request_iterator is None else request_iterator
-        service = self._owner._service
-        return Call(service, self._method, sent, timeout, metadata, credentials=credentials, compression=compression)
+        options = {"credentials": credentials, "compression": compression}
+        return Call(self._owner, self._method, sent, timeout, metadata, **options)

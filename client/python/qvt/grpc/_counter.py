@@ -6,7 +6,7 @@ import contextvars
 import functools
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from typing import Any
+from typing import Any, Self
 
 import grpc
 
@@ -15,6 +15,10 @@ from .._counting import Request
 
 _Code = grpc.StatusCode
 _HEALTH = "/grpc.health."
+
+# Some versions of grpc.aio give a code as a number.
+_RESULTS = {key: b"grpc:%d" % code.value[0] for code in _Code for key in (code, code.value[0])}
+_SUCCESS = _RESULTS[_Code.OK]
 
 _KINDS = {
     (False, False): ("unary_unary", grpc.unary_unary_rpc_method_handler),
@@ -69,7 +73,7 @@ class _ServedCall:
 
     def wrap(self, handler: Any) -> Any:
         if handler is None:
-            self._begin().end(_result_of(_Code.UNIMPLEMENTED))
+            self._begin().end(_RESULTS[_Code.UNIMPLEMENTED])
             return None
 
         kind, make_handler = _KINDS[bool(handler.request_streaming), bool(handler.response_streaming)]
@@ -117,28 +121,31 @@ class _ServedCall:
         user_agent, slot = metadata.get("user-agent", "").encode(), metadata.get("qvt-slot", "").encode()
         return Request(self._wrapper, actor, b"POST", self._details.method.encode(), user_agent, slot)
 
-    @contextlib.contextmanager
-    def _counting(self, context: Any) -> Iterator[Any]:
-        request = self._request = self._begin()
+    def _counting(self, context: Any) -> Self:
+        self._context = context if hasattr(context, "code") else _CodeKeeper(context)
+        return self
+
+    def __enter__(self) -> Any:
+        """Returns the context for the behavior."""
+        self._request = self._begin()
         if self._is_stream:
-            request.omit_time()
-            request.open()
-        if not hasattr(context, "code"):
-            context = _CodeKeeper(context)
+            self._request.omit_time()
+            self._request.open()
+        return self._context
 
-        left = _result_of(_Code.CANCELLED) if self._is_stream else b"left"
-        try:
-            yield context
-        except (GeneratorExit, asyncio.CancelledError):
-            request.end(left)
-            raise
-        except BaseException:
-            request.end(left if _has_caller_left(context) else _result_of(context.code() or _Code.UNKNOWN))
-            raise
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        if isinstance(error, (GeneratorExit, asyncio.CancelledError)) or _has_caller_left(self._context):
+            self._end(_RESULTS[_Code.CANCELLED] if self._is_stream else b"left")
+            return
 
-        result = left if _has_caller_left(context) else _result_of(context.code() or _Code.OK)
-        if result != _result_of(_Code.OK) or self._handler.response_streaming:
-            request.end(result)
+        result = _RESULTS.get(self._context.code() or (_Code.OK if error is None else _Code.UNKNOWN), b"failed")
+        if result != _SUCCESS or self._handler.response_streaming:
+            self._end(result)
+
+    def _end(self, result: bytes) -> None:
+        if self._request is not None:
+            self._request.end(result)
+            self._request = None
 
     def _serialize(self, response: Any) -> Any:
         """A call with one response has succeeded only when that response is serialized."""
@@ -148,13 +155,14 @@ class _ServedCall:
             data = response if serializer is None else serializer(response)
             return data
         finally:
-            if self._request is not None and (data is None or not self._handler.response_streaming):
-                self._request.end(_result_of(_Code.INTERNAL if data is None else _Code.OK))
+            if data is None:
+                self._end(_RESULTS[_Code.INTERNAL])
+            elif not self._handler.response_streaming:
+                self._end(_SUCCESS)
 
     def __del__(self) -> None:
         """An outer interceptor can drop a good response before it is serialized."""
-        if self._request is not None:
-            self._request.end(b"left")
+        self._end(b"left")
 
 
 class _CodeKeeper:
@@ -182,8 +190,3 @@ class _CodeKeeper:
 def _has_caller_left(context: Any) -> bool:
     """grpc.aio cancels the handler instead."""
     return hasattr(context, "is_active") and not context.is_active()
-
-
-def _result_of(code: Any) -> bytes:
-    """Some versions of grpc.aio give the code as a number."""
-    return b"grpc:%d" % (code if isinstance(code, int) else code.value[0])

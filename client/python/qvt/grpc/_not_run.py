@@ -16,7 +16,8 @@ class NotRun(_errors.NotRun, grpc.aio.AioRpcError, grpc.Call, grpc.Future):
     """
 
     def __init__(self, details: str) -> None:
-        grpc.aio.AioRpcError.__init__(self, grpc.StatusCode.UNAVAILABLE, grpc.aio.Metadata(), grpc.aio.Metadata(), details)
+        no_metadata = grpc.aio.Metadata()
+        grpc.aio.AioRpcError.__init__(self, grpc.StatusCode.UNAVAILABLE, no_metadata, no_metadata, details)
         self.args = (details,)
 
     def __str__(self) -> str:
