@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the Debian packages, the .tar.gz and the static qvtctl of a build. usage: package.sh BUILD_DIR OUTPUT_DIR
+# Makes the Debian packages and the .tar.gz of a build. usage: package.sh BUILD_DIR OUTPUT_DIR
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -102,5 +102,3 @@ make_archive() {
 
 make_debs
 make_archive
-"$here/static.sh" "$build" "$out/qvtctl" "$out/qvtctl.licences"
-ls -sh "$out"
