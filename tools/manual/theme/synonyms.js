@@ -6,6 +6,7 @@ export const SYNONYMS = [
   'silo instance node server process replica backend machine host box vm pod container',
   'service app application microservice',
   'caller client consumer',
+  'library sdk',
   'policy setting config configuration',
   'share percent percentage weight',
   'step stage phase',
