@@ -9,7 +9,8 @@ places=$((jobs * 5 / 2))
 
 install_node_modules() {
     local name
-    for name in console node semver web_programs; do
+    npm_install "$root/client/node"
+    for name in console node packages semver web_programs; do
         npm_install "$root/tests/integration/$name"
     done
 }
@@ -55,7 +56,13 @@ test_long() {
     suite "$1-waiting" asan -j "$places" "${@:2}" -L waiting
 }
 
-test_products() { check products "$root/tests/packaging/products.sh" "$root/build/release"; }
+# These checks run compilers and installers, so no other test runs beside them.
+test_products() {
+    install_packages package-clients-test
+    check products "$root/tests/packaging/products.sh" "$root/build/release"
+    check build-clients package_clients
+    check clients "$python" -B "$root/tests/packaging/test_clients.py" "$root/build/package"
+}
 
 # Runs the file $1 of tests/integration with the optimised programs, which have no sanitizers.
 test_optimised() { QVT_BIN_DIR=$root/build/release/bin QVT_SOURCE_DIR=$root "$python" -B "$root/tests/integration/$1"; }

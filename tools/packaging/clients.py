@@ -90,18 +90,17 @@ def owned_by_root(member: tarfile.TarInfo) -> tarfile.TarInfo:
 
 
 def write_tarball(file: Path, folder: Path, patterns: list[str]) -> None:
-    """Packs package.json, our licence and the files that match, as `npm pack` does."""
-    paths = {path for pattern in ["package.json", *patterns] for path in folder.glob(pattern)}
+    """Packs the files that match, with the layout of `npm pack`."""
+    paths = {path for pattern in patterns for path in folder.glob(pattern)}
 
     with tarfile.open(file, "w:gz") as tarball:
-        tarball.add(ROOT / "LICENSE", "package/LICENSE", filter=owned_by_root)
-        for path in sorted(paths - {folder / "LICENSE"}):
+        for path in sorted(paths):
             tarball.add(path, f"package/{path.relative_to(folder)}", filter=owned_by_root)
 
 
 def make_pure_tarball(version: str, work: Path) -> None:
     manifest = json.loads((NODE_SOURCE / "package.json").read_text())
-    write_tarball(work / f"qvt-{version}.tgz", NODE_SOURCE, ["README.md", *manifest["files"]])
+    write_tarball(work / f"qvt-{version}.tgz", NODE_SOURCE, ["package.json", "LICENSE", "README.md", *manifest["files"]])
 
 
 def make_platform_tarball(version: str, qvtctl: Path, licences: Path, work: Path) -> None:
@@ -120,6 +119,7 @@ def make_platform_tarball(version: str, qvtctl: Path, licences: Path, work: Path
 
     folder = work / name
     copy_program(qvtctl, folder)
+    shutil.copyfile(ROOT / "LICENSE", folder / "LICENSE")
     shutil.copyfile(licences, folder / "qvtctl.licences")
     (folder / "package.json").write_text(json.dumps(manifest, indent=2) + "\n")
     write_tarball(work / f"qvt-{name}-{version}.tgz", folder, ["*"])
