@@ -1,4 +1,4 @@
-"""What `qvtctl silo run` costs while nothing happens: its memory, and the processor time of it and its commands."""
+"""What `qvtctl silo run` costs while nothing happens: its memory and threads, and the processor time of it and its commands."""
 
 import re
 import subprocess
@@ -10,7 +10,7 @@ import process
 import table
 import tracker
 
-COLUMNS = ["own, MiB", "resident, MiB", "CPU, %"]
+COLUMNS = ["own, MiB", "resident, MiB", "threads", "CPU, %"]
 GOAL_MIB = 10
 # The silo is offered once the port of its address is open, so the tracker's own port stands in for the program's.
 CASES = {"a silo": [], "with --homed": ["--homed"], "with --check true": ["--check", "true"]}
@@ -26,7 +26,7 @@ def cpu_s(pid: int) -> float:
     return process.cpu_ns(pid) / 1e9 + (int(fields[13]) + int(fields[14])) / 100
 
 
-def measure(bench: Any, flags: list[str]) -> tuple[float, float, float]:
+def measure(bench: Any, flags: list[str]) -> tuple[float, float, int, float]:
     qvtd = tracker.Tracker(bench.qvtd, bench.folder("wrapper"), bench.messages, store="memory")
     address = f"127.0.0.1:{qvtd.port}"
     command = [bench.qvtd.with_name("qvtctl"), "silo", "run", "a", "--endpoint", address, "--address", address]
@@ -40,17 +40,22 @@ def measure(bench: Any, flags: list[str]) -> tuple[float, float, float]:
             before_s = cpu_s(wrapper.pid)
             time.sleep(rest_s)
             percent = 100 * (cpu_s(wrapper.pid) - before_s) / rest_s
-            return memory_mib(wrapper.pid, "RssAnon"), memory_mib(wrapper.pid, "VmRSS"), percent
+            threads = len(list(Path(f"/proc/{wrapper.pid}/task").iterdir()))
+            return memory_mib(wrapper.pid, "RssAnon"), memory_mib(wrapper.pid, "VmRSS"), threads, percent
         finally:
             wrapper.kill()
             qvtd.stop()
 
 
-def run(bench: Any) -> list[str]:
-    """Prints one table. Resident memory includes the pages of programs and libraries, which all processes share."""
+def print_table(bench: Any, cases: dict[str, list[str]]) -> None:
+    """Resident memory includes the pages of programs and libraries, which all processes share."""
     table.print_title("qvtctl silo run at rest", *COLUMNS)
-    for name, flags in CASES.items():
-        own, resident, percent = measure(bench, flags)
-        table.print_row(name, COLUMNS, table.figure(own, 1), table.figure(resident, 1), table.figure(percent, 3),
-                        note="resident " + table.at_most(GOAL_MIB, resident, "MiB"))
+    for name, flags in cases.items():
+        own, resident, threads, percent = measure(bench, flags)
+        cells = table.figure(own, 1), table.figure(resident, 1), str(threads), table.figure(percent, 3)
+        table.print_row(name, COLUMNS, *cells, note="resident " + table.at_most(GOAL_MIB, resident, "MiB"))
+
+
+def run(bench: Any) -> list[str]:
+    print_table(bench, CASES)
     return []
