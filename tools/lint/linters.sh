@@ -29,10 +29,12 @@ lint_c() {
 python_files() { files '*.py' "$@" | grep -vxF -f tools/lint/python_before_flake8.txt; }
 
 # mypy takes one file at a time, because programs in different folders have the same name.
+# It takes the package as a whole, with the strict settings in its pyproject.toml.
 lint_python() {
     python_files | xargs -d '\n' flake8
-    python_files ':!tests' | xargs -d '\n' -n 1 /usr/bin/python3 -m mypy --cache-dir build/mypy --disallow-untyped-defs \
-        --disable-error-code import --follow-imports=silent
+    python_files ':!tests' ':!client/python' | xargs -d '\n' -n 1 /usr/bin/python3 -m mypy --cache-dir build/mypy \
+        --disallow-untyped-defs --disable-error-code import --follow-imports=silent
+    /usr/bin/python3 -m mypy --cache-dir build/mypy-package --config-file client/python/pyproject.toml client/python/qvt
 }
 
 lint_shell() { files dev .ci/run '*.sh' | xargs -d '\n' shellcheck -x; }

@@ -27,6 +27,20 @@ def split_address(address: str) -> tuple[str, int]:
     return host.strip("[]"), int(port)
 
 
+def encode_actor(actor: str | bytes) -> bytes:
+    """An actor's id is UTF-8, as in all other clients.
+
+    WSGI and Starlette decode the headers of a served request as Latin-1. An id that the program passes on from there is
+    UTF-8 already.
+    """
+    if isinstance(actor, bytes):
+        return actor
+    try:
+        return actor.encode("latin-1").decode().encode()
+    except UnicodeError:
+        return actor.encode()
+
+
 class Attempts:
     """Call `next_address` before each attempt, and `note` after each attempt that was not answered."""
 

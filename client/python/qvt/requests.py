@@ -10,7 +10,7 @@ import requests
 import urllib3
 
 from . import _errors
-from ._attempts import REFUSED_STATUS, Attempts, Outcome
+from ._attempts import REFUSED_STATUS, Attempts, Outcome, encode_actor
 from ._local import PerProcess
 from ._service import Service
 from ._silos import Silos
@@ -116,7 +116,7 @@ def _headers_to_send(request: requests.PreparedRequest, url: urllib.parse.SplitR
             case "host":
                 headers["Host"] = value
             case "qvt-actor":
-                headers["qvt-actor"] = value.encode() if isinstance(value, str) else value
+                headers["qvt-actor"] = encode_actor(value)
             case "proxy-authorization" if has_proxy:
                 pass  # requests adds the proxy's password when it follows a redirect
             case _:

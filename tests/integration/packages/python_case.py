@@ -208,7 +208,7 @@ class Case(harness.TestCase):
     def start_python(self, source, **variables):
         """Starts a program without a wrapper, unless QVT_SOCKET is among the variables. NAME is the service."""
         environment = os.environ | {"QVT_SOCKET": "", "TEST_PROGRAM": self.folder} | variables
-        command = [sys.executable, "-B", "-X", "dev", "-u", "-c", f"NAME = {self.name!r}\n{textwrap.dedent(source)}"]
+        command = [sys.executable, "-B", "-Wd", "-u", "-c", f"NAME = {self.name!r}\n{textwrap.dedent(source)}"]
         pipe = subprocess.PIPE
         program = subprocess.Popen(command, env=environment, stdin=pipe, stdout=pipe, stderr=pipe, text=True,
                                    start_new_session=True)

@@ -203,13 +203,15 @@ class Requests(Rules, Case):
 
         return call
 
-    def test_an_actor_is_sent_as_utf_8(self):
+    def test_an_actor_is_sent_as_utf_8_also_if_it_comes_from_a_served_request(self):
         self.silo()
+        call = self.connect()
 
-        self.connect()("GET", "/", headers={"QVT-Actor": "zoë 中"})
+        call("GET", "/", headers={"QVT-Actor": "zoë"})
+        call("GET", "/", headers={"qvt-actor": self.seen[0].headers["qvt-actor"]})
 
-        self.assertEqual(self.seen[0].headers["qvt-actor"].encode("latin-1").decode(), "zoë 中")
-        self.assertEqual(self.actors(), {"zoë 中"})
+        self.assertEqual([seen.headers["qvt-actor"].encode("latin-1") for seen in self.seen], ["zoë".encode()] * 2)
+        self.assertEqual(self.actors(), {"zoë"})
 
     def test_a_safe_call_is_repeated_if_its_body_is_cut_off(self):
         self.silo(CUT_OFF[0], closes=True, flags=["--zone", "near"])

@@ -17,7 +17,7 @@ import qvt
 
 # `call` and `call_async` return the response's text, or the name of the error.
 CALLER = """
-import asyncio, atexit, httpx, os, requests, sys, time, qvt, qvt.httpx, qvt.requests
+import asyncio, atexit, os, requests, sys, qvt, qvt.requests
 service = qvt.Service(NAME, "1.0.0")
 session = requests.Session()
 atexit.register(session.close)
@@ -30,6 +30,7 @@ def call():
         return type(error).__name__
 
 async def call_async():
+    import httpx, qvt.httpx
     try:
         async with httpx.AsyncClient(transport=qvt.httpx.Transport(service, verify=False)) as client:
             return (await client.post("http://service/")).text
@@ -83,7 +84,7 @@ class Arguments(Case):
                 self.assertRaisesRegex(qvt.SetupError, "QVT_FIXED", self.service)
 
     def test_a_fixed_address_needs_neither_qvtctl_nor_linux(self):
-        source = "import httpx, os, requests, socket\ndel os.register_at_fork, socket.AF_UNIX, socket.MSG_NOSIGNAL\n"
+        source = "import os, requests, socket\ndel os.register_at_fork, socket.AF_UNIX, socket.MSG_NOSIGNAL\n"
         source += CALLER + "print(call())"
 
         for port, expected in (self.http_server(), "ok"), (harness.free_port(), "NotRun"):

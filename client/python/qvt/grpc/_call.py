@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import grpc
 
-from .._attempts import CONNECT_S, Attempts
+from .._attempts import CONNECT_S, Attempts, encode_actor
 from .._silos import Silo
 from ._not_run import NotRun
 
@@ -67,7 +67,7 @@ class Call:
             owner._service,
             NotRun,
             method="POST",
-            actor=actor.encode() if isinstance(actor, str) else actor,
+            actor=encode_actor(actor),
             has_key=bool(named.get("idempotency-key")),
             is_streamed=method.kind != "unary_unary",
             timeout_s=timeout_s,
@@ -97,5 +97,5 @@ def _to_sendable(entry: tuple[str, str | bytes]) -> tuple[str, str | bytes]:
     """gRPC sends other characters than ASCII only under a key that ends in -bin."""
     key, value = entry
     if key == "qvt-actor" and not value.isascii():
-        return "qvt-actor-bin", value.encode() if isinstance(value, str) else value
+        return "qvt-actor-bin", encode_actor(value)
     return key, value
