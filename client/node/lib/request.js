@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { isIP } from 'node:net';
 
+import { wrongArgument } from './arguments.js';
 import { SetupError } from './errors.js';
 import { toBytes } from './lines.js';
 
@@ -68,6 +69,7 @@ function readHeaders(given) {
  */
 export function readRequest(host, input, init) {
   if (init.dispatcher) throw new SetupError('fetch cannot take the option dispatcher, because qvt picks the silo');
+  if (init.signal && !init.signal.throwIfAborted) throw wrongArgument('signal', 'an AbortSignal', init.signal);
 
   const resolved = resolveInput(input, host);
 

@@ -7,6 +7,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import https from 'node:https';
 import net from 'node:net';
+import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import tls from 'node:tls';
 
@@ -251,27 +252,52 @@ describe('programs', { concurrency: true }, () => {
     await until(() => ownRelay.lines.filter(([verb, , result]) => verb === 'end' && result === '200').length === 4);
   });
 
+  /** Serves until stdin ends. */
+  async function serve({ count }) {
+    const { createServer } = await import('node:http');
+    const server = count(createServer((request, response) => response.end('answered')));
+    server.listen(0, '127.0.0.1', () => console.log(String(server.address().port)));
+    process.stdin.resume().on('end', () => server.close());
+  }
+
+  /** Each of the 1,000 requests makes a line of 6 kB. All of them must be answered. */
+  async function flood(port) {
+    const long = '\\'.repeat(1000);
+    const request = `GET /${long} HTTP/1.1\r\nhost: x\r\nqvt-actor: ${long}\r\nuser-agent: ${long}\r\n\r\n`;
+    const responses = await text(connect(port).end(request.repeat(1000)));
+    assert.equal(responses.match(/answered/g).length, 1000);
+  }
+
   test('a wrapper that is dead or reads nothing fails no request, and lets the program end', async () => {
     const stopped = await listenAsQvtctl((socket) => socket.pause().write('hello\t1\tproof\n'));
 
-    async function main({ count }) {
-      const { once } = await import('node:events');
-      const { createServer } = await import('node:http');
-      const { connect } = await import('node:net');
-
-      let answered = 0;
-      const server = count(createServer((request, response) => response.end(String(++answered))));
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-
-      // Each request makes a line of 6 kB.
-      const long = '\\'.repeat(1000);
-      const request = `GET /${long} HTTP/1.1\r\nhost: x\r\nqvt-actor: ${long}\r\nuser-agent: ${long}\r\n\r\n`;
-      await once(connect(server.address().port, '127.0.0.1').end(request.repeat(1000)).resume(), 'close');
-      server.close();
-      console.log(answered);
-    }
     for (const name of [stopped, `${stopped}-dead`]) {
-      assert.equal(await new Program(main, null, { QVT_SOCKET: `${name}:secret:proof` }).output(), '1000');
+      const program = new Program(serve, null, { QVT_SOCKET: `${name}:secret:proof` });
+      await flood(await program.line(0));
+      program.process.stdin.end();
+      await program.output();
     }
+  });
+
+  test('only some megabytes wait for a wrapper that reads nothing', async () => {
+    const connected = Promise.withResolvers();
+    const name = await listenAsQvtctl((socket) => {
+      socket.pause().write('hello\t1\tproof\n');
+      connected.resolve(socket);
+    });
+    const program = new Program(serve, null, { QVT_SOCKET: `${name}:secret:proof` });
+    const port = await program.line(0);
+    await flood(port);
+
+    let received = '';
+    (await connected.promise).on('data', (data) => (received += data)).resume();
+    await until(async () => {
+      await fetch(`http://127.0.0.1:${port}/later`);
+      return received.includes('/later');
+    });
+    assert.ok(received.length < 5 << 20, `${received.length} bytes`);
+
+    program.process.stdin.end();
+    await program.output();
   });
 });

@@ -107,6 +107,7 @@ test('no path and no URL reaches another host', async () => {
     await assert.rejects(stock.fetch(input), refusal(/a path that begins with \//));
   }
   await assert.rejects(stock.fetch('/', { dispatcher: {} }), refusal(/dispatcher/));
+  await assert.rejects(stock.fetch('/', { signal: new AbortController() }), refusal(/^signal must/));
   assert.equal(other.requests.length, 0);
 });
 
