@@ -16,7 +16,6 @@ from ._timeouts import within
 CONNECT_S = 1.0
 IDLE_S = 1.0  # gunicorn closes an idle connection after 2 s, and a call that it receives just then is lost
 IDLE_CONNECTIONS_MAX = 64
-UNUSED_SILO_S = 10.0  # after this time, an adapter closes what it has kept for a silo
 REFUSED_STATUS = 421
 _REPORT_S = 0.1  # how long a call that has already failed waits for qvtctl
 
@@ -26,6 +25,20 @@ Outcome = Literal[b"unreached", b"refused", b"lost", b"timeout"]
 def split_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
     return host.strip("[]"), int(port)
+
+
+def encode_actor(actor: str | bytes) -> bytes:
+    """An actor's id is UTF-8, as in all other clients.
+
+    WSGI and Starlette decode the headers of a served request as Latin-1. An id that the program passes on from there is
+    UTF-8 already.
+    """
+    if isinstance(actor, bytes):
+        return actor
+    try:
+        return actor.encode("latin-1").decode().encode()
+    except UnicodeError:
+        return actor.encode()
 
 
 class Attempts:
