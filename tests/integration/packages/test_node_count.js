@@ -213,29 +213,34 @@ describe('requests', { concurrency: true }, () => {
   });
 });
 
-describe('programs', { concurrency: true }, () => {
-  test('a worker that is killed in its first request has begun it', async () => {
-    const ownRelay = await startRelay(tracker);
-
-    // The request waits in the kernel before the event loop first runs.
-    async function main({ count }) {
-      const { createServer } = await import('node:http');
-      const { BoundSocket } = await import('node:net');
-      const { readSync, writeSync } = await import('node:fs');
-
-      const socket = new BoundSocket({ host: '127.0.0.1' });
-      const { port } = socket.address();
-      count(createServer(() => process.kill(process.pid, 'SIGKILL')).listen(socket));
-      writeSync(1, `${port}\n`);
-      readSync(0, Buffer.alloc(1));
-    }
-    const program = new Program(main, null, { QVT_SOCKET: ownRelay.address });
-    send(connect(await program.line(0)), '/crash').write('', () => program.process.stdin.write('\n'));
-
-    assert.deepEqual(await program.ended, [null, 'SIGKILL']);
-    await until(() => ownRelay.lines.some((fields) => fields[4] === '/crash'));
+test('a worker that is killed in its first request has begun it', async () => {
+  let received = '';
+  const name = await listenAsQvtctl((socket) => {
+    socket.on('data', (data) => (received += data));
+    setTimeout(() => socket.write('hello\t1\tproof\n'), 30);
   });
 
+  // The request waits in the kernel before count is called, and so it comes before the proof.
+  async function main({ count }) {
+    const { createServer } = await import('node:http');
+    const { BoundSocket } = await import('node:net');
+    const { readSync, writeSync } = await import('node:fs');
+
+    const socket = new BoundSocket({ host: '127.0.0.1' });
+    const { port } = socket.address();
+    const server = createServer(() => process.kill(process.pid, 'SIGKILL')).listen(socket);
+    writeSync(1, `${port}\n`);
+    readSync(0, Buffer.alloc(1));
+    count(server);
+  }
+  const program = new Program(main, null, { QVT_SOCKET: `${name}:secret:proof` });
+  send(connect(await program.line(0)), '/crash').write('', () => program.process.stdin.write('\n'));
+
+  assert.deepEqual(await program.ended, [null, 'SIGKILL']);
+  await until(() => received.includes('\tGET\t/crash\t'));
+});
+
+describe('programs', { concurrency: true }, () => {
   test('a busy worker that exits after its response has ended each request', async () => {
     const ownRelay = await startRelay(tracker);
 
