@@ -1,3 +1,5 @@
+add_subdirectory(scenes)
+
 foreach(subject IN ITEMS calls count qvtctl setup)
     qvt_script_test(integration_packages_node_${subject}
         COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/test_node_${subject}.js"
