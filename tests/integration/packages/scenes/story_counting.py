@@ -79,3 +79,18 @@ class TwoWays(Counting):
         self.send_requests(self.start_proxy())
         self.send_requests(self.visitors_of(self.ports["old-1"], "/orders"))
         self.expect_each_run_to_count_once("old")
+
+
+class ToleratedEndpoint(Stage):
+    front_server = orders_server = servers.EXPRESS
+
+    def test_the_failures_of_a_tolerated_endpoint_stop_no_release(self):
+        """Without the policy's entry, the guard rolls this build back after about 20 s."""
+        self.start_tracker()
+        self.set_steps("50%:40s,100%:1s")
+        self.ctl("policy", "update", "orders", "--tolerate-endpoint=POST /orders")
+        self.start_shop("old-1")
+
+        self.start_orders("new-1", FAULT="error")
+        self.expect_rollout("COMPLETED")
+        self.assertEqual({("status 500", "new-1")}, set(self.count_losses()))
