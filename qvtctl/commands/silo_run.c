@@ -341,7 +341,7 @@ static enum exit_code run(const struct invocation *invocation)
     membership->homes = given->homed ? &homes : NULL;
 
     hide_credentials();
-    membership->local_socket = open_local_socket(&options);
+    membership->local_socket = poller.local_socket = open_local_socket(&options);
     const int exit_code = wrapper_run(&options);
 
     local_socket_free(membership->local_socket);

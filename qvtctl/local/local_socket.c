@@ -29,6 +29,7 @@ enum {
     CONNECTIONS_MAX = 8192,
     OTHER_DESCRIPTORS = 256, /* for the trackers, the hooks and the handover of slots */
     ACCEPT_PAUSE_MS = 100,
+    REST_MS = 5,
     NAME_DIGITS = 16,
     READ_BYTES = 16384
 };
@@ -44,9 +45,11 @@ struct local_socket {
     uv_pipe_t listener;
     uv_timer_t accept_retry;
     uv_timer_t second;
+    uv_timer_t rest;
     uv_async_t stop;
     struct list workers;   /* the connections that have shown the secret */
     struct list strangers; /* the other connections, the oldest one first */
+    struct list resting;   /* the workers that are not read until `rest` ends */
     size_t connection_count;
     size_t connections_max;
     bool has_logged_limit;
@@ -57,6 +60,7 @@ struct connection {
     uv_pipe_t pipe;
     uv_write_t write;
     struct list node;
+    struct list rest_node;
     struct local_socket *socket;
     struct worker worker;
     struct buf answers;
@@ -79,6 +83,7 @@ static void free_connection(uv_handle_t *pipe)
 static void close_connection(struct connection *connection)
 {
     list_remove(&connection->node);
+    list_remove(&connection->rest_node);
     connection->socket->connection_count--;
     worker_deinit(&connection->worker, &connection->socket->context);
     uv_close((uv_handle_t *)&connection->pipe, free_connection);
@@ -93,6 +98,13 @@ static void lend_input(uv_handle_t *pipe, size_t suggested, uv_buf_t *out)
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input);
 
+static void resume_reading(struct connection *connection)
+{
+    if (uv_read_start(stream_of(connection), lend_input, on_read) != 0) {
+        close_connection(connection);
+    }
+}
+
 static void on_written(uv_write_t *write, int status)
 {
     struct connection *connection = write->handle->data;
@@ -101,7 +113,9 @@ static void on_written(uv_write_t *write, int status)
     }
 
     buf_deinit(&connection->answers);
-    if (status != 0 || uv_read_start(stream_of(connection), lend_input, on_read) != 0) {
+    if (status == 0) {
+        resume_reading(connection);
+    } else {
         close_connection(connection);
     }
 }
@@ -125,6 +139,28 @@ static bool send_answers(struct connection *connection)
     const uv_buf_t rest = uv_buf_init(all.base + sent, (unsigned)all.len - sent);
     return uv_read_stop(stream_of(connection)) == 0 &&
            uv_write(&connection->write, stream_of(connection), &rest, 1, on_written) == 0;
+}
+
+static void on_rest_over(uv_timer_t *timer)
+{
+    struct list *resting = &((struct local_socket *)timer->data)->resting;
+    while (!list_is_empty(resting)) {
+        struct connection *connection = LIST_ENTRY(resting->next, struct connection, rest_node);
+        list_remove(&connection->rest_node);
+        resume_reading(connection);
+    }
+}
+
+/* To wake this thread costs a worker more than the rest of its counting. So if a connection only counts, its next lines
+ * wait in the kernel for a moment, and are then read together. They outlast a crash of the worker there. */
+static void let_rest(struct connection *connection)
+{
+    struct local_socket *socket = connection->socket;
+    (void)uv_read_stop(stream_of(connection));
+    list_push_back(&socket->resting, &connection->rest_node);
+    if (!uv_is_active((uv_handle_t *)&socket->rest)) {
+        (void)uv_timer_start(&socket->rest, on_rest_over, REST_MS, 0);
+    }
 }
 
 static void on_second(uv_timer_t *timer)
@@ -155,6 +191,9 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     if (connection->worker.has_secret) {
         list_remove(&connection->node);
         list_push_back(&socket->workers, &connection->node);
+    }
+    if (worker_only_counts(&connection->worker) && connection->answers.len == 0 && len > 0 && len < READ_BYTES) {
+        let_rest(connection);
     }
     if (served_has_unanswered(&socket->context.served) && !uv_is_active((uv_handle_t *)&socket->second)) {
         (void)uv_timer_start(&socket->second, on_second, 1000, 1000);
@@ -207,6 +246,7 @@ static void on_connection(uv_stream_t *listener, int status)
     QVT_ASSERT(uv_pipe_init(&socket->loop, &connection->pipe, 0) == 0);
     connection->pipe.data = connection;
     connection->socket = socket;
+    list_init(&connection->rest_node);
     list_push_back(&socket->strangers, &connection->node);
     socket->connection_count++;
 
@@ -229,6 +269,7 @@ static void close_handles(struct local_socket *socket)
     uv_close((uv_handle_t *)&socket->listener, NULL);
     uv_close((uv_handle_t *)&socket->accept_retry, NULL);
     uv_close((uv_handle_t *)&socket->second, NULL);
+    uv_close((uv_handle_t *)&socket->rest, NULL);
     uv_close((uv_handle_t *)&socket->stop, NULL);
 }
 
@@ -263,6 +304,12 @@ static size_t make_room_for_connections(void)
     return all - min_size(OTHER_DESCRIPTORS, all / 2);
 }
 
+static void init_timer(struct local_socket *socket, uv_timer_t *timer)
+{
+    QVT_ASSERT(uv_timer_init(&socket->loop, timer) == 0);
+    timer->data = socket;
+}
+
 static bool open_loop(struct local_socket *socket)
 {
     if (descriptors_prepare() != QVT_OK || uv_loop_init(&socket->loop) != 0) {
@@ -271,11 +318,13 @@ static bool open_loop(struct local_socket *socket)
 
     /* These fail only for wrong arguments, because the loop has its descriptors. */
     QVT_ASSERT(uv_async_init(&socket->loop, &socket->stop, on_stop) == 0);
-    QVT_ASSERT(uv_timer_init(&socket->loop, &socket->accept_retry) == 0);
-    QVT_ASSERT(uv_timer_init(&socket->loop, &socket->second) == 0);
     QVT_ASSERT(uv_pipe_init(&socket->loop, &socket->listener, 0) == 0);
     QVT_ASSERT(uv_pipe_open(&socket->listener, socket->descriptor) == 0);
-    socket->stop.data = socket->second.data = socket->accept_retry.data = socket->listener.data = socket;
+    socket->stop.data = socket->listener.data = socket;
+
+    init_timer(socket, &socket->accept_retry);
+    init_timer(socket, &socket->second);
+    init_timer(socket, &socket->rest);
     return true;
 }
 
@@ -351,6 +400,7 @@ qvt_status local_socket_open(struct local_socket **out, const struct local_socke
     socket->descriptor = descriptor;
     list_init(&socket->workers);
     list_init(&socket->strangers);
+    list_init(&socket->resting);
     *out = socket;
     return QVT_OK;
 }
@@ -365,10 +415,22 @@ int local_socket_descriptor(const struct local_socket *socket)
     return socket != NULL ? socket->descriptor : -1;
 }
 
+bool local_socket_is_served(const struct local_socket *socket)
+{
+    return socket != NULL && socket->has_thread;
+}
+
 void local_socket_count_with(struct local_socket *socket, qvt_client *client)
 {
     if (socket != NULL) {
         served_count_with(&socket->context.served, client);
+    }
+}
+
+void local_socket_tolerate(struct local_socket *socket, struct endpoint_list endpoints)
+{
+    if (socket != NULL) {
+        served_tolerate(&socket->context.served, endpoints);
     }
 }
 

@@ -4,6 +4,7 @@
 #define QVT_QVTCTL_LOCAL_LOCAL_SOCKET_H
 
 #include "qvt/silo.h"
+#include "rules/guard/endpoint.h"
 
 #define LOCAL_SOCKET_VARIABLE "QVT_SOCKET"
 
@@ -33,8 +34,12 @@ QVT_MUST_CHECK qvt_status local_socket_start(struct local_socket *socket, qvt_er
 /* A descriptor that becomes readable with the first connection. -1: local_socket_start has been called. */
 int local_socket_descriptor(const struct local_socket *socket);
 
-/* As served_count_with. */
+/* Whether the thread runs. */
+bool local_socket_is_served(const struct local_socket *socket);
+
+/* As served_count_with and served_tolerate. */
 void local_socket_count_with(struct local_socket *socket, qvt_client *client);
+void local_socket_tolerate(struct local_socket *socket, struct endpoint_list endpoints);
 
 /* Closes all connections, and ends the thread. */
 void local_socket_free(struct local_socket *socket);

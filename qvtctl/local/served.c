@@ -48,7 +48,8 @@ static void count_request(struct served *served, const struct request *request, 
     const char *endpoint = request->actor[0] != '\0' ? choose_endpoint(served, request) : NULL;
 
     pthread_mutex_lock(&served->lock);
-    for (size_t i = 0; served->client != NULL && i < served->silo->version_count; i++) {
+    const bool counts = served->client != NULL && !endpoint_is_listed(served->tolerated, request->endpoint.text);
+    for (size_t i = 0; counts && i < served->silo->version_count; i++) {
         const char *actor_type = served->silo->versions[i].actor_type;
         qvt_client_note_method(served->client, actor_type, request->actor, endpoint, latency_us, has_failed);
     }
@@ -59,6 +60,13 @@ void served_count_with(struct served *served, qvt_client *client)
 {
     pthread_mutex_lock(&served->lock);
     served->client = client;
+    pthread_mutex_unlock(&served->lock);
+}
+
+void served_tolerate(struct served *served, struct endpoint_list endpoints)
+{
+    pthread_mutex_lock(&served->lock);
+    served->tolerated = endpoint_list_copy(&served->tolerated_room, endpoints);
     pthread_mutex_unlock(&served->lock);
 }
 
@@ -105,7 +113,7 @@ static struct request *new_request(const struct line_begin *line)
 {
     const size_t actor_len = line->is_proxied ? 0 : min_size(line->actor.len, ACTOR_BYTES_MAX);
     struct request *request = calloc(1, sizeof *request + actor_len + 1);
-    if (request != NULL && actor_len > 0) {
+    if (request != NULL) {
         memcpy(request->actor, line->actor.data, actor_len);
         endpoint_fold(&request->endpoint, line->method, line->path);
     }

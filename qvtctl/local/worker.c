@@ -32,6 +32,8 @@ static bool take_line(struct worker *worker, struct worker_context *context, cha
         return line.kind == LINE_HELLO && greet(worker, context, &line.hello, out);
     }
 
+    worker->has_asked |= line.kind == LINE_NEED || line.kind == LINE_NEXT;
+    worker->has_counted |= line.kind == LINE_BEGIN;
     switch (line.kind) {
     case LINE_HELLO: return false;
     case LINE_NEED: return next_attempt_prepare(out, &context->needs, &line.need) == QVT_OK;

@@ -391,16 +391,6 @@ static bool update_roster(struct reporter *reporter, struct roster *roster, prox
     return is_changed;
 }
 
-static struct endpoint_list keep_tolerated(struct reporter *reporter, char *const *names, size_t count)
-{
-    count = min_size(count, ENDPOINT_PLACES);
-    for (size_t i = 0; i < count; i++) {
-        snprintf(reporter->tolerated[i].text, sizeof reporter->tolerated[i].text, "%s", names[i]);
-        reporter->tolerated_names[i] = reporter->tolerated[i].text;
-    }
-    return (struct endpoint_list){reporter->tolerated_names, count};
-}
-
 bool reporter_apply_answer(struct reporter *reporter, struct roster *roster)
 {
     struct async_call *call = &reporter->call;
@@ -430,6 +420,7 @@ bool reporter_apply_answer(struct reporter *reporter, struct roster *roster)
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
     roster->moved.have_pins_ended = answer->users_moved;
-    roster->voter.tolerated = keep_tolerated(reporter, answer->tolerated_endpoints, answer->n_tolerated_endpoints);
+    const struct endpoint_list tolerated = {answer->tolerated_endpoints, answer->n_tolerated_endpoints};
+    roster->voter.tolerated = endpoint_list_copy(&reporter->tolerated, tolerated);
     return update_roster(reporter, roster, answer->silos, answer->n_silos);
 }

@@ -18,11 +18,10 @@ struct reporter {
     int64_t sent_ms;        /* when the last call to the tracker began; 0: never */
     int64_t denied_ms;      /* when the tracker last refused a report for lack of permission; 0: reports are accepted */
     uint64_t sent_revision; /* the plan's revision when the last call began */
-    uint64_t answered_revision; /* the same for the last call that has ended */
-    int64_t revised_ms;         /* when sent_revision last changed */
-    qvt_status warned;          /* the failure that was last logged */
-    struct endpoint_name tolerated[ENDPOINT_PLACES];
-    char *tolerated_names[ENDPOINT_PLACES]; /* the roster's voter borrows these */
+    uint64_t answered_revision;          /* the same for the last call that has ended */
+    int64_t revised_ms;                  /* when sent_revision last changed */
+    qvt_status warned;                   /* the failure that was last logged */
+    struct endpoint_list_room tolerated; /* the roster's voter borrows from it */
 };
 
 /* Call this before the invocation opens a session. The reporter must not move. The actor type is borrowed. */

@@ -5,6 +5,7 @@
 
 #include "qvt/silo.h"
 #include "qvtctl/cli/async_call.h"
+#include "qvtctl/local/local_socket.h"
 #include "qvtctl/wrapper/other_silos.h"
 #include "rules/drains/drain.h"
 #include "rules/homes/home.h"
@@ -33,13 +34,14 @@ struct proxies_view {
 struct tracker_poller {
     struct async_call call;
     const qvt_silo_options *silo;
-    struct proxies_view *views;   /* one for each of the silo's types */
-    bool has_failed;              /* the last urgent request about proxies got no answer */
-    bool is_urgent;               /* the last request was urgent */
-    int64_t pinned_ms;            /* when a proxy last saw a pinned user of the silo; 0: never */
-    int64_t pins_answered_ms;     /* when the last complete answer about pinned users came */
-    struct polled_drain {         /* the last answer about the silo's drain */
-        int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
+    struct local_socket *local_socket; /* gets the tolerated endpoints; may be NULL */
+    struct proxies_view *views;        /* one for each of the silo's types */
+    bool has_failed;                   /* the last urgent request about proxies got no answer */
+    bool is_urgent;                    /* the last request was urgent */
+    int64_t pinned_ms;                 /* when a proxy last saw a pinned user of the silo; 0: never */
+    int64_t pins_answered_ms;          /* when the last complete answer about pinned users came */
+    struct polled_drain {              /* the last answer about the silo's drain */
+        int64_t asked_ms, due_ms;      /* due_ms is 0 unless an operator has fixed the time */
         enum proto_drain_pins pins;
     } drain;
     struct other_silos other_silos;

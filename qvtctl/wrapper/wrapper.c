@@ -223,6 +223,16 @@ static void count_calls(struct wrapper *wrapper)
     }
 }
 
+/* The answer about the proxies also names the tolerated endpoints. A silo with homes would ask only during a move. */
+static void follow_tolerated_endpoints(struct wrapper *wrapper)
+{
+    const struct membership *membership = &wrapper->membership;
+    if (wrapper->stage == SERVING && membership->state.is_offered && local_socket_is_served(membership->local_socket)) {
+        tracker_poller_ask_proxies(wrapper->options->poller, membership_incarnation(membership), false,
+                                   wrapper->now_ms);
+    }
+}
+
 /* --- drains and the end --- */
 
 static void advance_drain(struct wrapper *wrapper)
@@ -481,6 +491,7 @@ static void run_due_steps(struct wrapper *wrapper)
     offer_or_withdraw(wrapper);
     count_calls(wrapper);
     advance_drain(wrapper);
+    follow_tolerated_endpoints(wrapper);
     check_process_group(wrapper);
 }
 

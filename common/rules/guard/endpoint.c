@@ -198,6 +198,16 @@ bool endpoint_is_listed(struct endpoint_list list, const char *name)
     return false;
 }
 
+struct endpoint_list endpoint_list_copy(struct endpoint_list_room *room, struct endpoint_list list)
+{
+    const size_t count = min_size(list.count, ENDPOINT_PLACES);
+    for (size_t i = 0; i < count; i++) {
+        room->pointers[i] = room->names[i].text;
+        (void)utf8_format(room->names[i].text, sizeof room->names[i].text, "%s", list.names[i]);
+    }
+    return (struct endpoint_list){room->pointers, count};
+}
+
 bool endpoint_set_add(struct endpoint_set *set, const char *name)
 {
     for (size_t i = 0; i < set->count; i++) {

@@ -42,6 +42,15 @@ struct endpoint_list {
 /* An entry of the list may leave out the HTTP method or the actor type. */
 bool endpoint_is_listed(struct endpoint_list list, const char *name);
 
+/* Room for the copy of a list. */
+struct endpoint_list_room {
+    struct endpoint_name names[ENDPOINT_PLACES];
+    char *pointers[ENDPOINT_PLACES];
+};
+
+/* Returns a copy that borrows from the room. What does not fit is left out. */
+struct endpoint_list endpoint_list_copy(struct endpoint_list_room *room, struct endpoint_list list);
+
 enum { ENDPOINT_SET_MAX = 8 };
 
 /* A few different names, for messages. Start from all zero. */

@@ -223,11 +223,18 @@ class Calls(SocketCase):
         until(lambda: re.search("^pricing .* front-1", self.ctl("versions"), re.M))
 
     def test_a_stopped_child_ends_with_its_program(self):
-        child, _ = self.route_local()
-        child.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, child.pid, os.WSTOPPED)
-        child.stdin.close()
-        self.assertEqual(0, child.wait(harness.PATIENCE_S))
+        """Python gives its child a pipe, and Node.js gives it a socket."""
+        words = [QVTCTL, "route", "local", "--endpoint", self.server.grpc]
+        for theirs, ours in os.pipe(), [end.detach() for end in socket.socketpair()]:
+            child = self.enterContext(subprocess.Popen(words, stdin=theirs, stdout=subprocess.PIPE))
+            self.addCleanup(child.kill)
+            os.close(theirs)
+            child.stdout.read()
+
+            child.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, child.pid, os.WSTOPPED)
+            os.close(ours)
+            self.assertEqual(0, child.wait(harness.PATIENCE_S))
 
 
 class Counts(SocketCase):
@@ -255,6 +262,20 @@ class Counts(SocketCase):
         self.write("totals", "6 1")
         until(lambda: self.counts()[1] == 1)
         self.assertEqual([5, 1], self.counts())
+
+    def test_a_tolerated_endpoint_is_not_counted(self):
+        def is_left_out():
+            calls, failed = self.counts()
+            link.serve(500, path="/export/7")
+            link.serve(500, path="/export/7", slot=3)
+            link.serve(200)
+            until(lambda: (now := self.counts())[0] - now[1] > calls - failed)
+            return self.counts()[1] == failed
+
+        _, link = self.start_linked("--service", "shop", "--build", "one")
+        self.assertFalse(is_left_out())
+        self.ctl("policy", "update", "shop", "--tolerate-endpoint", "/export/*")
+        until(is_left_out)
 
     def test_a_path_is_named_only_if_several_users_ask_for_it_without_the_proxy(self):
         def endpoints():

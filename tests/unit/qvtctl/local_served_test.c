@@ -37,7 +37,11 @@ static void close_scene(struct scene *scene)
 
 static bool begin(struct scene *scene, uint64_t id, const char *user_agent)
 {
-    const struct line_begin line = {.id = id, .user_agent = qvt_slice_text(user_agent)};
+    const struct line_begin line = {.id = id,
+                                    .actor = qvt_slice_text(""),
+                                    .method = qvt_slice_text("GET"),
+                                    .path = qvt_slice_text("/"),
+                                    .user_agent = qvt_slice_text(user_agent)};
     return served_begin(&scene->served, &scene->requests, &line);
 }
 

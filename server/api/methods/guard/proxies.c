@@ -8,6 +8,7 @@
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/ended_pins.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/owner.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/rollouts/type_state.h"
@@ -294,27 +295,33 @@ static qvt_status check_report(const report_proxy_request *report, qvt_error *er
 }
 
 /* If several services offer the type, only its own policy and the cluster's default apply. */
-static struct endpoint_list find_policy_endpoints(const struct mirror *mirror, const char *actor_type)
+static struct owner find_owner(const struct mirror *mirror, const char *actor_type)
 {
     struct owner owner;
     (void)!mirror_resolve_owner(mirror, qvt_slice_text(actor_type), &owner, NULL);
+    return owner;
+}
 
-    const tolerance_message tolerance = mirror_owner_tolerance(mirror, owner);
-    return (struct endpoint_list){tolerance.endpoints, tolerance.n_endpoints};
+static const rollout_message *find_open_rollout(const struct mirror *mirror, const char *actor_type)
+{
+    const struct image *record = mirror_owner_record(mirror, find_owner(mirror, actor_type));
+    return record != NULL ? mirror_open_rollout(mirror, record) : NULL;
 }
 
 /* rollout: the open rollout of the type's service, or NULL. */
-static void encode_tolerated_endpoints(struct read *read, const char *actor_type, const rollout_message *rollout)
+static void encode_tolerated_endpoints(struct read *read, uint32_t field, const char *actor_type,
+                                       const rollout_message *rollout)
 {
     struct endpoint_list tolerated;
     if (rollout != NULL) {
         tolerated = rollout_tolerated_endpoints(rollout);
     } else {
-        tolerated = find_policy_endpoints(read->mirror, actor_type);
+        const tolerance_message tolerance = mirror_owner_tolerance(read->mirror, find_owner(read->mirror, actor_type));
+        tolerated = (struct endpoint_list){tolerance.endpoints, tolerance.n_endpoints};
     }
 
     for (size_t i = 0; i < tolerated.count; i++) {
-        encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS, tolerated.names[i]);
+        encode_text(&read->encoder, field, tolerated.names[i]);
     }
 }
 
@@ -331,7 +338,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
         calls->has_changed = true;
         encode_uint(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_USERS_MOVED,
                     rollout != NULL && rollout_has_moved_users(rollout));
-        encode_tolerated_endpoints(read, report->actor_type, rollout);
+        encode_tolerated_endpoints(read, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS, report->actor_type, rollout);
     }
 
     for (size_t i = 0; i < report->n_silos; i++) {
@@ -404,6 +411,8 @@ static qvt_status get_proxies(struct read *read, const void *message, qvt_error 
     encode_quiet_moves(read, request->actor_type);
     encode_uint(&read->encoder, GET_PROXIES_RESPONSE_FIELD_INCOMPLETE, !is_complete);
     encode_tester_calls(read, request);
+    encode_tolerated_endpoints(read, GET_PROXIES_RESPONSE_FIELD_TOLERATED_ENDPOINTS, request->actor_type,
+                               find_open_rollout(read->mirror, request->actor_type));
     return QVT_OK;
 }
 

@@ -1647,6 +1647,7 @@ static const struct json_field quark_version_v1_get_proxies_response_fields[] = 
     {"quietMoves", ",\"quietMoves\":", &quark_version_v1_quiet_move_json_type, NULL},
     {"incomplete", ",\"incomplete\":", NULL, NULL},
     {"testerCalls", ",\"testerCalls\":", &quark_version_v1_tester_calls_json_type, NULL},
+    {"toleratedEndpoints", ",\"toleratedEndpoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_proxies_response_json_type = {
     &quark__version__v1__get_proxies_response__descriptor, quark_version_v1_get_proxies_response_fields, false, NULL, NULL};
