@@ -12,6 +12,8 @@ from pathlib import Path
 MAX_LINES = 800
 MARKERS = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" * 3]) + r")\b")
 FORKS = re.compile(r"\b(" + "|".join(["preexec" + "_fn=", r"os\.fork" + r"\("]) + ")")
+# These test the Python package across a fork, in programs of their own that do not load grpcio.
+MAY_FORK = ("tests/integration/packages/python_apps.py", "tests/integration/packages/test_python_setup.py")
 CODE = (".c", ".h", ".cc")
 TEXT = CODE + (".py", ".js", ".sh", ".cmake", ".proto", ".md", ".txt", ".in", ".yml", ".yaml", ".html", ".css")
 NAMED = ("dev", ".ci/run", "CMakeLists.txt", "Dockerfile")
@@ -36,7 +38,7 @@ def check_text(path, text):
         marker = MARKERS.search(line)
         if marker:
             yield f"{path}:{number}: unfinished: {marker.group(1)}"
-        if path.endswith(".py") and FORKS.search(line):
+        if path.endswith(".py") and path not in MAY_FORK and FORKS.search(line):
             yield f"{path}:{number}: forks Python, which grpcio's threads do not survive: start a program instead"
         if line != line.rstrip():
             yield f"{path}:{number}: white space at the end of the line"
