@@ -109,14 +109,15 @@ class _Call:
         self._silos = silos
         self._silo: Silo | None = None
 
-        timeouts = request.extensions.get("timeout", {})
-        connect_s = min(timeouts.get("connect") or CONNECT_S, CONNECT_S)
+        # The pools have no limit, so only a blocked event loop could make a wait for a connection time out.
+        timeouts: dict[str, Any] = {**request.extensions.get("timeout", {}), "pool": None}
+        timeouts["connect"] = min(timeouts.get("connect") or CONNECT_S, CONNECT_S)
         self.sent = httpcore.Request(
             request.method,
             httpcore.URL(scheme=request.url.raw_scheme, host=service.name.encode(), target=request.url.raw_path),
             headers=request.headers.raw,
             content=request.stream,
-            extensions={**request.extensions, "timeout": {**timeouts, "connect": connect_s}, "sni_hostname": None},
+            extensions={**request.extensions, "timeout": timeouts, "sni_hostname": None},
         )
 
         named = {name.lower(): value for name, value in self.sent.headers}

@@ -55,7 +55,7 @@ class Adapter(requests.adapters.HTTPAdapter):
         headers = _headers_to_send(request, url, has_proxy=bool(proxies))
         attempts = Attempts(
             self._service,
-            functools.partial(NotRun, request=request),
+            functools.partial(_not_run, request),
             method=request.method,
             actor=headers.get("qvt-actor", b""),
             has_key=bool(request.headers.get("Idempotency-Key")),
@@ -93,6 +93,12 @@ class Adapter(requests.adapters.HTTPAdapter):
         pool = make_pool(address, tls_name=self._service.name)
         self.cert_verify(pool, "https:", *tls)
         return pool
+
+
+def _not_run(request: requests.PreparedRequest, why: str) -> NotRun:
+    error = NotRun(why)
+    error.request = request
+    return error
 
 
 def _read_timeout(timeout: Any) -> urllib3.Timeout:

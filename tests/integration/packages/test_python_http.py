@@ -14,6 +14,7 @@ from unittest import mock
 
 import httpx
 import requests
+import uvloop
 from imports import certificates, harness
 from python_case import Case, answer
 
@@ -277,10 +278,10 @@ class AsyncHttpx(Rules, Case):
         for part in parts:
             yield part
 
-    def connect(self, scheme="http", zone="", **tls):
+    def connect(self, scheme="http", zone="", make_loop=None, **tls):
         transport = qvt.httpx.Transport(self.service(zone=zone), **tls)
         self.client = httpx.AsyncClient(base_url=f"{scheme}://{self.name}", transport=transport, follow_redirects=True)
-        self.run_in_loop = self.enterContext(asyncio.Runner()).run
+        self.run_in_loop = self.enterContext(asyncio.Runner(loop_factory=make_loop)).run
         self.addCleanup(lambda: self.run_in_loop(self.client.aclose()))
 
         def call(method, path, body=None, **options):
@@ -289,19 +290,36 @@ class AsyncHttpx(Rules, Case):
         return call
 
     def test_a_blocked_event_loop_causes_no_timeout(self):
+        """uvloop is the harder case, because it runs its timers before it looks at its sockets."""
         self.silo(lambda seen: time.sleep(0.2) or answer())
-        self.connect()("GET", "/")
+        self.connect(make_loop=uvloop.new_event_loop)("GET", "/")
 
         async def block_while_some_calls_connect_and_others_wait():
             calls = []
             for _ in range(20):
                 calls.append(asyncio.create_task(self.client.post("/", timeout=1)))
+                time.sleep(0.005)  # lets qvtctl answer, so that each turn of the loop takes all calls one step further
                 await asyncio.sleep(0)
             time.sleep(1.5)
             return [(await call).text for call in calls]
 
         self.assertEqual(self.run_in_loop(block_while_some_calls_connect_and_others_wait()), ["ok"] * 20)
         self.assertEqual(self.outcomes(), [])
+
+    def test_a_blocked_event_loop_does_not_miss_the_answer_of_qvtctl(self):
+        self.silo()
+        self.connect()
+
+        async def block_while_qvtctl_answers():
+            self.tap.qvtctl.send_signal(signal.SIGSTOP)
+            call = asyncio.create_task(self.client.post("/"))
+            await asyncio.sleep(0.05)
+            self.tap.qvtctl.send_signal(signal.SIGCONT)
+            time.sleep(1.2)
+            return (await call).text
+
+        with mock.patch("qvt._qvtctl.ANSWER_S", 1):
+            self.assertEqual(self.run_in_loop(block_while_qvtctl_answers()), "ok")
 
     def test_cancelled_calls_leave_no_answer_for_other_calls(self):
         transports = {}

@@ -84,7 +84,7 @@ class Arguments(Case):
                 self.assertRaisesRegex(qvt.SetupError, "QVT_FIXED", self.service)
 
     def test_a_fixed_address_needs_neither_qvtctl_nor_linux(self):
-        source = "import os, requests, socket\ndel os.register_at_fork, socket.AF_UNIX, socket.MSG_NOSIGNAL\n"
+        source = "import asyncio, os, requests, socket\ndel os.register_at_fork, socket.AF_UNIX, socket.MSG_NOSIGNAL\n"
         source += CALLER + "print(call())"
 
         for port, expected in (self.http_server(), "ok"), (harness.free_port(), "NotRun"):
@@ -225,7 +225,7 @@ os._exit(0)""")
         self.assertEqual(self.evaluate(program, "call()"), "ann")
 
     def test_gevent_may_patch_before_or_after_the_import(self):
-        patch = "\nimport warnings, gevent.monkey\nwarnings.simplefilter('ignore')\ngevent.monkey.patch_all(ssl=False)\n"
+        patch = "\nimport gevent.monkey\ngevent.monkey.patch_all(ssl=False)\n"
         calls = "print({job.value for job in gevent.joinall([gevent.spawn(call) for _ in range(50)])})"
 
         for source in patch + CALLER + calls, CALLER + patch + calls:
