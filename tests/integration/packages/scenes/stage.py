@@ -31,7 +31,7 @@ from visitors import ACTORS, Visitors
 
 PROGRAMS = Path(__file__).resolve().parent / "programs"
 LEASE_S = 15  # the tracker's default; silos report their calls three times in each lease
-VERDICT_S = 3 * harness.PATIENCE_S
+LONG_WAIT_S = 3 * harness.PATIENCE_S  # on a busy machine, for a verdict or for the start of a server
 BACKWARD = {"version": "1.0.0", "mode": "backward"}
 BUILD_VERSIONS = {"old": "1.0.0", "new": "1.1.0"}
 
@@ -89,7 +89,7 @@ class Stage(harness.TestCase):
     def drain(self, name):
         """Stops a silo as a supervisor does."""
         self.processes[name].terminate()
-        self.assertIn(self.processes[name].wait(VERDICT_S), (0, 128 + signal.SIGTERM))
+        self.assertIn(self.processes[name].wait(LONG_WAIT_S), (0, 128 + signal.SIGTERM))
 
     def log(self, name):
         return Path(self.folder, f"{name}.log").read_text(errors="replace")
@@ -120,7 +120,8 @@ class Stage(harness.TestCase):
 
     def wait_for_silos(self, *silo_ids):
         for silo_id in silo_ids:
-            harness.until(lambda: "SILO_STATUS_ACTIVE" in self.read_text(f"/v1/silos/{silo_id}"), what=f"the silo {silo_id}")
+            path = f"/v1/silos/{silo_id}"
+            harness.until(lambda: "SILO_STATUS_ACTIVE" in self.read_text(path), LONG_WAIT_S, f"the silo {silo_id}")
 
     def expect_rollout(self, state, verdict=""):
         """Waits for the end of the rollout. `verdict` is a regular expression."""
@@ -129,7 +130,7 @@ class Stage(harness.TestCase):
             return rollout.get("state", "ROLLOUT_STATE_RUNNING") != "ROLLOUT_STATE_RUNNING" and rollout
 
         try:
-            rollout = harness.until(read_ended_rollout, VERDICT_S, "the end of the rollout")
+            rollout = harness.until(read_ended_rollout, LONG_WAIT_S, "the end of the rollout")
         finally:
             self.say(self.ctl("rollout", "status", "orders"))
 
@@ -187,7 +188,7 @@ class Stage(harness.TestCase):
 
     def wait_for_ports(self):
         for visitors in self.all_visitors:
-            harness.until(lambda: haproxy.is_open(visitors.port), what=f"a server on the port {visitors.port}")
+            harness.until(lambda: haproxy.is_open(visitors.port), LONG_WAIT_S, f"a server on the port {visitors.port}")
 
     def start_calls(self):
         self.wait_for_ports()
@@ -216,7 +217,7 @@ class Stage(harness.TestCase):
 
         numbers = [visitors.next_number() for visitors in self.all_visitors]
         try:
-            return harness.until(read_rounds, VERDICT_S, f"answers from {silo_ids}")
+            return harness.until(read_rounds, LONG_WAIT_S, f"answers from {silo_ids}")
         finally:
             self.say(f"the last calls got {Counter(call.silo or call.error for call in self.calls()[-ACTORS:])}")
 

@@ -5,7 +5,7 @@ import signal
 
 import servers
 from imports import haproxy, harness
-from stage import VERDICT_S, Stage
+from stage import LONG_WAIT_S, Stage
 
 
 class TwoFronts(Stage):
@@ -63,5 +63,5 @@ class Outages(TwoFronts):
         self.start_with_silos("old-1", "old-2")
         self.start_unreachable_orders("old-3")
 
-        self.assertEqual([["old-3"]], harness.until(failing_silos, VERDICT_S, "a failing silo in the status"))
+        self.assertEqual([["old-3"]], harness.until(failing_silos, LONG_WAIT_S, "a failing silo in the status"))
         self.expect_no_loss()

@@ -5,7 +5,7 @@ import time
 
 import servers
 from imports import harness
-from stage import LEASE_S, Stage
+from stage import LEASE_S, LONG_WAIT_S, Stage
 
 
 class GoodRelease:
@@ -40,7 +40,7 @@ class GoodReleaseWithWorkers(GoodRelease):
 
         old_workers = {entry.pid for entry in self.entries("sent")}
         self.processes["front"].send_signal(signal.SIGHUP)
-        harness.until(have_new_workers_called, what="calls of new workers")
+        harness.until(have_new_workers_called, LONG_WAIT_S, "calls of new workers")
 
 
 class Gunicorn(GoodReleaseWithWorkers, Stage):

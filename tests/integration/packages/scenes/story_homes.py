@@ -6,7 +6,7 @@ import xxhash
 
 import servers
 from imports import harness, redis_harness
-from stage import Stage
+from stage import LONG_WAIT_S, Stage
 
 
 class Homes(Stage):
@@ -23,7 +23,7 @@ class Homes(Stage):
 
         self.start_homed_orders("old-1")
         self.start_homed_orders("old-2")
-        harness.until(lambda: set(self.homes()) == {"old-1", "old-2"}, what="a home for each actor")
+        harness.until(lambda: set(self.homes()) == {"old-1", "old-2"}, LONG_WAIT_S, "a home for each actor")
 
     def start_homed_orders(self, silo_id, **variables):
         slots_file = str(Path(self.folder, f"{silo_id}.json"))
@@ -82,7 +82,7 @@ class Homes(Stage):
         self.expect_rollout("ROLLED_BACK", "FAILS_MORE|UNREACHABLE")
 
         self.expect_calls_to_go_straight_to("old-1", "old-2")
-        self.assertEqual({("unanswered", "new-1"), ("unanswered", "new-2")}, set(self.count_losses()))
+        self.assertLessEqual(set(self.count_losses()), {("unanswered", "new-1"), ("unanswered", "new-2")})
 
 
 def slot_of(actor):

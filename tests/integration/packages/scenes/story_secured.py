@@ -9,7 +9,7 @@ from pathlib import Path
 
 import servers
 from imports import certificates, credentials, harness
-from stage import BACKWARD, VERDICT_S, Stage
+from stage import BACKWARD, LONG_WAIT_S, Stage
 
 CLUSTER = "shop"
 
@@ -110,5 +110,5 @@ class Tokens(Secured):
         for name, command in commands.items():
             self.start(name, command, **variables)
         for name in commands:
-            self.processes[name].wait(VERDICT_S)
+            self.processes[name].wait(LONG_WAIT_S)
         return [self.log(name) for name in commands]

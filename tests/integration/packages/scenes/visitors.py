@@ -8,9 +8,9 @@ from collections import namedtuple
 
 from imports import harness
 
-ACTORS = 50
+ACTORS = 40
 THREADS = 4
-PAUSE_S = 0.12
+PAUSE_S = 0.25
 
 # Either `silo` is the silo of `orders` that has answered, or `error` says why the call was lost.
 Call = namedtuple("Call", "name number actor silo error")

@@ -17,7 +17,8 @@ function note(event, call) {
 /** The two totals for the flag --calls. */
 export function countRuns() {
   const lines = readFileSync(JOURNAL, 'utf8').split('\n');
-  return `${lines.filter((line) => line.startsWith('ran ') && line.includes(` ${SILO_ID} `)).length} 0`;
+  const runs = lines.filter((line) => line.startsWith('ran ') && line.includes(` ${SILO_ID} `)).length;
+  return `${runs} ${FAULT === 'error' ? runs : 0}`;
 }
 
 export async function sendOrder(call, actor) {

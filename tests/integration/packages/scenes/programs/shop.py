@@ -25,7 +25,7 @@ def note(event, call):
 def count_runs():
     """The two totals for the flag --calls."""
     runs = sum(line.startswith("ran ") and f" {SILO_ID} " in line for line in JOURNAL.read_text().splitlines())
-    return f"{runs} 0"
+    return f"{runs} {runs if FAULT == 'error' else 0}"
 
 
 def is_home_of(actor):
