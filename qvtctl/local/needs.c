@@ -11,8 +11,8 @@
 #include "qvtctl/cli/session.h"
 #include "rules/placement_request.h"
 
-/* A tracker counts the requests with a wrong token, so the inquiries are rare. */
-enum { INQUIRY_PAUSE_MS = 5000 };
+/* libqvt leaves a tracker that is silent for half of this time. Only one inquiry runs at a time. */
+enum { INQUIRY_MS = 2000 };
 
 /* ---- checking a service ---- */
 
@@ -155,12 +155,18 @@ static void drop_result(void *data, qvt_find_result *result, const qvt_error *er
 void needs_inquire(struct needs *needs, const struct need *need)
 {
     const int64_t now_ms = session_now_ms();
-    if (now_ms >= needs->inquiry_due_ms) {
-        qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-        call.fail_fast = true;
-        needs->inquiry_due_ms = now_ms + INQUIRY_PAUSE_MS;
-        (void)!qvt_client_find_async(needs->client, &need->request, &call, drop_result, NULL);
+    if (now_ms < needs->inquiry_due_ms) {
+        return;
     }
+
+    qvt_find_request request = need->request;
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    request.linearizable = true; /* the snapshot must not answer */
+    request.limit = 1;
+    call.timeout_ms = INQUIRY_MS;
+
+    needs->inquiry_due_ms = now_ms + INQUIRY_MS;
+    (void)!qvt_client_find_async(needs->client, &request, &call, drop_result, NULL);
 }
 
 void needs_deinit(struct needs *needs)

@@ -33,8 +33,8 @@ void needs_deinit(struct needs *needs);
  * error. */
 struct need *needs_get(struct needs *needs, const struct line_service *service, qvt_error *error);
 
-/* Call this while the routes of the need are not known. It asks the tracker now and then, so that
- * qvt_client_last_error can tell why. */
+/* Call this while the routes of the need are missing or may be outdated. It asks the tracker now and then. So the client
+ * leaves a hung tracker before a waiting call gives up, and qvt_client_last_error can tell why there are no routes. */
 void needs_inquire(struct needs *needs, const struct need *need);
 
 #endif

@@ -9,7 +9,10 @@
 #include "qvtctl/cli/session.h"
 #include "rules/empty_reason.h"
 
-enum { REASON_BYTES_MAX = 1024 };
+enum {
+    REASON_BYTES_MAX = 1024,
+    DOUBT_PAUSE_MS = 80 /* if a call has paused this long, a working tracker would have sent any new routes */
+};
 
 /* ---- answers ---- */
 
@@ -96,10 +99,11 @@ static qvt_status decide(struct buf *out, struct needs *needs, struct need *need
     const qvt_found_silo *silo;
     qvt_error error;
     qvt_status status = relay_pick(&result, &silo, needs->client, &request, tried, &error);
-    if (status == QVT_UNAVAILABLE) {
-        needs_inquire(needs, need);
-    } else if (status != QVT_OK) {
+    if (status != QVT_OK && status != QVT_UNAVAILABLE) {
         return write_failure(out, &error);
+    }
+    if (status == QVT_UNAVAILABLE || attempts->pause_ms >= DOUBT_PAUSE_MS) {
+        needs_inquire(needs, need);
     }
 
     uint32_t pause_ms;

@@ -205,6 +205,17 @@ class Calls(SocketCase):
         until(lambda: "UNKNOWN_TYPE" in link.call(timeout_ms=100)[1][1])
         until(lambda: re.search("no tracker has sent the routes.*127.0.0.1", astray.call(timeout_ms=100)[1][1]))
 
+    def test_a_waiting_call_leaves_a_hung_tracker_in_time(self):
+        hung = self.serve()
+        link = self.link(f"{hung.grpc},{self.server.grpc}")
+        until(lambda: "UNKNOWN_TYPE" in link.call(timeout_ms=50)[1][1])
+        self.register("silo", 1)
+        time.sleep(5)  # the outage that these calls have met is then over
+
+        hung.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(hung.process.send_signal, signal.SIGCONT)
+        self.assertEqual([1], link.call()[0])
+
     def test_a_new_tracker_learns_of_all_idle_services(self):
         def asked():
             return set(re.findall(r"^pricing +(\S+) .* report", self.ctl("versions"), re.M))
