@@ -46,3 +46,8 @@ if(TARGET hello_silo)
     qvt_test_cost(integration_examples_bad_releases 200 PROCESSORS 2)
     qvt_test_cost(integration_examples_builds 200 PROCESSORS 2)
 endif()
+
+qvt_script_test(integration_examples_package_pages
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_package_pages.py"
+    LABELS integration slow)
+qvt_test_cost(integration_examples_package_pages 90)
