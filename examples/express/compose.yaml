@@ -2,6 +2,7 @@
 services:
   pricing:
     build: .
+    image: pricing
     command: qvtctl silo run --service pricing --port 8000 -- node pricing.js
     scale: 2
     environment:

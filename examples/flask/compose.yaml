@@ -2,7 +2,9 @@
 services:
   pricing:
     build: .
-    command: qvtctl silo run --service pricing --port 8000 -- gunicorn -w 2 -b 0.0.0.0:8000 pricing:app
+    image: pricing
+    command: qvtctl silo run --service pricing --port 8000 --check http://127.0.0.1:8000/health
+      -- gunicorn -w 2 -b 0.0.0.0:8000 pricing:app
     scale: 2
     environment:
       PRICE: ${PRICE}

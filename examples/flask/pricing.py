@@ -12,3 +12,8 @@ app.wsgi_app = qvt.wsgi(app.wsgi_app)  # type: ignore
 @app.get("/price")
 def price() -> str:
     return f"{int(os.environ['PRICE'])} euros"
+
+
+@app.get("/health")
+def health() -> str:
+    return "ok"
