@@ -11,7 +11,7 @@ http.mount("http://pricing/", qvt.requests.Adapter(qvt.Service("pricing")))
 
 for user in itertools.cycle(range(1000)):
     try:
-        response = http.get("http://pricing/price", headers={"qvt-actor": f"user-{user}"}, timeout=2)
+        response = http.get("http://pricing/price", headers={"qvt-actor": f"user-{user}"}, timeout=10)
         response.raise_for_status()
         print(response.text, flush=True)
     except requests.RequestException as error:
