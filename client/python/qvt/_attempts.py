@@ -16,7 +16,6 @@ from ._timeouts import within
 CONNECT_S = 1.0
 IDLE_S = 1.0  # gunicorn closes an idle connection after 2 s, and a call that it receives just then is lost
 IDLE_CONNECTIONS_MAX = 64
-UNUSED_SILO_S = 10.0  # after this time, an adapter closes what it has kept for a silo
 REFUSED_STATUS = 421
 _REPORT_S = 0.1  # how long a call that has already failed waits for qvtctl
 
@@ -26,6 +25,20 @@ Outcome = Literal[b"unreached", b"refused", b"lost", b"timeout"]
 def split_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
     return host.strip("[]"), int(port)
+
+
+def encode_actor(actor: str | bytes) -> bytes:
+    """An actor's id is UTF-8, as in all other clients.
+
+    WSGI and Starlette decode the headers of a served request as Latin-1. An id that the program passes on from there is
+    UTF-8 already.
+    """
+    if isinstance(actor, bytes):
+        return actor
+    try:
+        return actor.encode("latin-1").decode().encode()
+    except UnicodeError:
+        return actor.encode()
 
 
 class Attempts:
@@ -127,8 +140,9 @@ class Attempts:
         return await within(limit_s, _qvtctl.ask_async(self._question()), TimeoutError)
 
     def _question(self) -> bytes:
-        traits = (b"k" if self._has_key else b"") + (b"s" if self._is_streamed else b"")
-        line = b"next\t%s\t%s\t%s\t%s\t%s\n" % (self._service._fields, self._request, traits, self._outcome, self._state)
+        is_spent = self._is_streamed and self._outcome != b"unreached"  # such an attempt has not read the stream
+        traits = (b"k" if self._has_key else b"") + (b"s" if is_spent else b"")
+        line = b"\t".join((b"next", self._service._fields, self._request, traits, self._outcome, self._state)) + b"\n"
         if len(line) > LINE_MAX_BYTES:
             raise SetupError("qvt-actor is too long")
         return line

@@ -8,7 +8,7 @@ import sys
 import sysconfig
 from pathlib import Path
 
-from ._connection import Access
+from ._connection import LINE_MAX_BYTES, Access
 from ._errors import SetupError
 
 _MISSING = (
@@ -16,31 +16,28 @@ _MISSING = (
     "To work without it, give each service a fixed address, as in QVT_FIXED=pricing=localhost:8080"
 )
 
-# The shell starts qvtctl in the background, and exits. So os.wait() in the program never waits for qvtctl, and a killed
-# qvtctl is not the program's zombie. A shell gives background commands no stdin, unless it comes from another number.
-_SHELL = "/bin/sh"
-_DETACH = 'exec 3<&0; "$@" <&3 3<&- &'
-
 
 class Child:
-    """A running qvtctl. It ends when this process and all of its forks have closed the other end of its stdin."""
+    """A running qvtctl. It ends when this process and all of its forks have closed the other end of its stdin.
 
-    _stdin: socket.socket | None = None
+    It writes its warnings to the program's stderr. Its stdin and stdout are sockets, because a fork can see when they
+    close, and because their timeouts also work with gevent.
+    """
 
     def __init__(self, timeout_s: float) -> None:
+        self._process: subprocess.Popen[bytes] | None = None
+        self._stdin: socket.socket | None = None
+        self._parent_pid = os.getpid()
         command = [_find_qvtctl(), "route", "local", _name_of_program()]
-        self._stdin, its_stdin = socket.socketpair()
-        self._stdin.setblocking(False)
 
         try:
-            with its_stdin:
-                self.access = _start(command, its_stdin, timeout_s)
-        except OSError as error:
-            self.close()
-            raise SetupError(f"{command[0]} did not start: {error}") from error
-        except BaseException:
-            self.close()
-            raise
+            access = Access.parse(self._start(command, timeout_s))
+            if access is None:
+                raise OSError(_ask_for_reason(command, timeout_s))
+        except (OSError, subprocess.TimeoutExpired) as error:
+            self.end()
+            raise SetupError(f"{command[0]} did not start: {error}") from None
+        self.access = access
 
     def is_alive(self) -> bool:
         try:
@@ -48,11 +45,31 @@ class Child:
         except OSError as error:
             return isinstance(error, BlockingIOError)
 
-    def close(self) -> None:
+    def end(self) -> None:
+        """Leaves no zombie."""
+        if self._process is not None and os.getpid() == self._parent_pid:
+            self._process.kill()
+            self._process.wait()
+
+    def __del__(self) -> None:
         if self._stdin is not None:
             self._stdin.close()
+        if self._process is not None:
+            self._process.returncode = 0  # Popen would warn that it still runs, but forks may still need it
 
-    __del__ = close
+    def _start(self, command: list[str], timeout_s: float) -> bytes:
+        """Returns the line that qvtctl has printed. The new session keeps the terminal's Ctrl-C away from it."""
+        self._stdin, its_stdin = socket.socketpair()
+        self._stdin.setblocking(False)
+        stdout, its_stdout = socket.socketpair()
+        stdout.settimeout(timeout_s)
+
+        with stdout, stdout.makefile("rb") as lines:
+            with its_stdin, its_stdout:
+                self._process = subprocess.Popen(
+                    command, stdin=its_stdin.fileno(), stdout=its_stdout.fileno(), start_new_session=True
+                )
+            return lines.readline(LINE_MAX_BYTES).strip()
 
 
 def _find_qvtctl() -> str:
@@ -68,37 +85,10 @@ def _name_of_program() -> str:
     """The name under which the tracker lists this caller."""
     script = Path(sys.argv[0] if sys.argv else "")
     name = script.parent.name if script.name == "__main__.py" else script.name
-    return name if name and not name.startswith("-") else "python"
+    return name if name and name.isprintable() and not name.startswith("-") else "python"
 
 
-def _start(command: list[str], stdin: socket.socket, timeout_s: float) -> Access:
-    has_shell = os.path.exists(_SHELL)
-    stdout, its_stdout = socket.socketpair()
-    stderr, its_stderr = socket.socketpair()
-
-    with stdout, stderr:
-        # The new session keeps the terminal's Ctrl-C away. SIGPIPE stays ignored, because stderr is closed below.
-        with its_stdout, its_stderr:
-            for each in stdin, its_stdout, its_stderr:
-                os.set_blocking(each.fileno(), True)  # gevent's sockets never block
-            process = subprocess.Popen(
-                [_SHELL, "-c", _DETACH, "sh", *command] if has_shell else command,
-                stdin=stdin.fileno(),
-                stdout=its_stdout.fileno(),
-                stderr=its_stderr.fileno(),
-                start_new_session=True,
-                restore_signals=False,
-            )
-        if has_shell:
-            process.wait()
-
-        access = Access.parse(_read_all(stdout, timeout_s).strip())
-        if access is None:
-            raise OSError(_read_all(stderr, timeout_s).decode(errors="replace").strip() or "it gave no reason")
-        return access
-
-
-def _read_all(stream: socket.socket, timeout_s: float) -> bytes:
-    stream.settimeout(timeout_s)
-    with stream.makefile("rb") as file:
-        return file.read(4096)
+def _ask_for_reason(command: list[str], timeout_s: float) -> str:
+    """Starts qvtctl once more, to read what it says on stderr."""
+    ended = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout_s)
+    return ended.stderr.decode(errors="replace").strip() or "it gave no reason"
