@@ -47,6 +47,11 @@ def build_node_image():
         build_image(NODE_IMAGE, steps, folder)
 
 
+def remove_images(prefix):
+    for image in docker("images", "--format", "{{.Repository}}:{{.Tag}}", f"{prefix}*").stdout.split():
+        docker("rmi", "--no-prune", image)
+
+
 class Project(package_pages.Reader):
     """Has the page's project, with a name, an image and ports of its own. docker/run.sh has built the image qvt."""
 
@@ -69,9 +74,9 @@ class Project(package_pages.Reader):
             file.write_text(self.localize(file.read_text()))
 
         self.succeed(f"export COMPOSE_PROJECT_NAME={self.name}")
-        self.addCleanup(docker, "rmi", self.name, check=False)
+        self.addCleanup(remove_images, self.name)
         self.addCleanup(project.run, *self.compose.split(), "-p", self.name, "--profile", "released", "down", "-v",
-                        "--rmi", "local", "--timeout", "0", cwd=folder)
+                        "--timeout", "0", cwd=folder)
 
     def localize(self, text):
         """The ports inside of containers stay as they are."""
