@@ -23,6 +23,7 @@ export class Connection {
   #descriptor;
   #proof;
   #isProven = false;
+  #input = Buffer.alloc(LINE_MAX_BYTES);
   #unread = '';
   #backlog = '';
 
@@ -43,8 +44,12 @@ export class Connection {
     const [name, secret, proof] = address.split(':');
     this.#proof = proof;
 
-    this.#socket = connect(`\0${name}`).unref().setEncoding('latin1');
-    this.#socket.on('data', (/** @type {string} */ data) => this.#read(data));
+    // onread costs less CPU time than the event 'data'.
+    const callback = (/** @type {number} */ size) => {
+      this.#read(size);
+      return true;
+    };
+    this.#socket = connect({ path: `\0${name}`, onread: { buffer: this.#input, callback } }).unref();
     this.#socket.on('error', () => this.#close());
     this.#socket.on('end', () => this.#close());
     this.#socket.on('close', () => {
@@ -117,14 +122,13 @@ export class Connection {
    */
   waitForProof(timeoutMs) {
     const deadline = performance.now() + timeoutMs;
-    const buffer = Buffer.alloc(256);
     const neverChanged = new Int32Array(new SharedArrayBuffer(4));
 
     while (this.isOpen && !this.#isProven && performance.now() < deadline) {
       try {
-        const size = readSync(this.#descriptor, buffer);
+        const size = readSync(this.#descriptor, this.#input);
         if (size === 0) return this.#close();
-        this.#read(buffer.toString('latin1', 0, size));
+        this.#read(size);
       } catch (error) {
         if (!wouldBlock(error)) return this.#close();
         Atomics.wait(neverChanged, 0, 0, 1);
@@ -150,9 +154,9 @@ export class Connection {
     }
   }
 
-  /** @param {string} data */
-  #read(data) {
-    const lines = (this.#unread + data).split('\n');
+  /** @param {number} size How many bytes have arrived in #input. */
+  #read(size) {
+    const lines = (this.#unread + this.#input.toString('latin1', 0, size)).split('\n');
     this.#unread = lines.pop() ?? '';
 
     for (const line of lines) {
