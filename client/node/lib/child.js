@@ -84,11 +84,6 @@ export async function startChild() {
     /** @type {Socket} */ (pipe).unref();
   }
 
-  // A stopped child would never notice the end of its stdin.
-  const wake = () => child.kill('SIGCONT');
-  process.on('exit', wake);
-  child.on('exit', () => process.off('exit', wake));
-
   const address = await readAddress(child);
   return address ? { address, end: () => child.stdin.destroy() } : undefined;
 }
