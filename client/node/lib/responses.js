@@ -48,20 +48,20 @@ function watchCaller(socket) {
 }
 
 /**
- * Calls the listener before each call of a method. Node has no event for these calls.
+ * Returns a replacement for a method, which calls the listener first. Node has no event for these calls.
  *
  * @param {any} object
  * @param {string} method
  * @param {(firstArgument: any) => void} listener
  */
-function before(object, method, listener) {
+function preceded(object, method, listener) {
   const ownMethod = Object.hasOwn(object, method) ? object[method] : undefined;
 
-  object[method] = function (/** @type {unknown[]} */ ...args) {
+  return (/** @type {unknown[]} */ ...args) => {
     listener(args[0]);
 
     // Express replaces the prototype of each response later, so look the method up only now.
-    return (ownMethod ?? Object.getPrototypeOf(object)[method]).apply(this, args);
+    return (ownMethod ?? Object.getPrototypeOf(object)[method]).apply(object, args);
   };
 }
 
@@ -77,11 +77,11 @@ export function watchResponse(counted, response, socket) {
 
   // writeHead sends nothing, so it does not begin the response.
   const onPart = () => socket.writable && counted.respondInParts();
-  before(response, 'flushHeaders', onPart);
-  before(response, 'write', onPart);
+  response.flushHeaders = preceded(response, 'flushHeaders', onPart);
+  response.write = preceded(response, 'write', onPart);
 
   // The program may pass the ECONNRESET of another connection, which would look like the caller's.
-  before(response, 'destroy', () => socket.writable && counted.end('failed'));
+  response.destroy = preceded(response, 'destroy', () => socket.writable && counted.end('failed'));
 
   function onSent() {
     counted.endWithStatus(response.statusCode);
@@ -121,17 +121,17 @@ export function watchStream(counted, stream) {
   const caller = callers.getOrInsertComputed(session.socket, watchCaller);
 
   const onSend = () => stream.closed || counted.respondInParts();
-  before(stream, 'respond', onSend);
-  before(stream, 'respondWithFD', onSend);
-  before(stream, 'respondWithFile', onSend);
+  stream.respond = preceded(stream, 'respond', onSend);
+  stream.respondWithFD = preceded(stream, 'respondWithFD', onSend);
+  stream.respondWithFile = preceded(stream, 'respondWithFile', onSend);
 
   // If the caller resets a stream, Node marks it as closed before it calls either of these methods.
   const onCutOff = () => stream.closed || caller.hasLeft || counted.end('failed');
-  before(stream, 'close', (code) => {
+  stream.close = preceded(stream, 'close', (code) => {
     const waitsForResponse = !code && stream.writableEnded;
     if (!waitsForResponse && !stream.writableFinished) onCutOff();
   });
-  before(stream, 'destroy', (error) => {
+  stream.destroy = preceded(stream, 'destroy', (error) => {
     const hasCallerBrokenSession = session.destroyed && CALLER_ERROR.test(String(error?.code));
     if (!hasCallerBrokenSession && !stream.writableFinished) onCutOff();
   });
