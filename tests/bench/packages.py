@@ -41,7 +41,7 @@ SERVERS = {"WSGI": "Python", "ASGI": "Python", "Node": "Node"}
 
 SILO_COUNTS = (3, 100)
 # The bytes that a call sends and gets back, and the calls of a round.
-BODIES = {"100 B": (100, 200), "256 KiB": (256 * 1024, 50)}
+BODIES = {"100 B": (100, 300), "256 KiB": (256 * 1024, 50)}
 # The pause within each request and after it, in seconds, and the requests of a round.
 # Without pauses, qvtctl reads many lines each time that it wakes up. With them, it wakes up for each line.
 PACES = {"without pauses": (0, 2000), "with pauses of 1 ms": (0.001, 100)}
@@ -60,11 +60,10 @@ def started(core: str, command: list[Any], **options: Any) -> Iterator[subproces
 class Program:
     """A program of clients/ and its wrapper, which share a core."""
 
-    def __init__(self, bench: Any, stack: contextlib.ExitStack, qvtd: tracker.Tracker, language: str):
-        # The silo is offered once the port of its address is open, so the tracker's port stands in for the program's.
-        address = f"127.0.0.1:{qvtd.port}"
-        command = [bench.qvtd.with_name("qvtctl"), "silo", "run", language, "--endpoint", address, "--address", address]
-        command += ["--service", language.lower(), "--build", "1", "--", *COMMANDS[language]]
+    def __init__(self, bench: Any, stack: contextlib.ExitStack, qvtd: tracker.Tracker, language: str, port: int):
+        """The wrapper offers its silo once `port` is open, so that port stands in for the program's."""
+        command = [bench.qvtd.with_name("qvtctl"), "silo", "run", language, "--endpoint", f"127.0.0.1:{qvtd.port}"]
+        command += ["--address", f"127.0.0.1:{port}", "--service", language.lower(), "--build", "1", "--", *COMMANDS[language]]
         environment = os.environ | {"PYTHONPATH": str(HERE.parents[1] / "client/python")}
 
         self.language = language
@@ -104,12 +103,16 @@ class Program:
 
 
 def start_silos(stack: contextlib.ExitStack, qvtd: tracker.Tracker) -> dict[str, list[int]]:
-    """Registers services such as `http-3`, which has three silos. Returns the ports of each protocol."""
-    silos = stack.enter_context(started(process.LOAD_CORE, ["node", HERE / "clients/silos.mjs", max(SILO_COUNTS)]))
+    """Registers services such as `http-3`, which has three silos. Returns the ports of each protocol.
+
+    The last ports are not registered, so that each wrapper can take one.
+    """
+    command = ["node", HERE / "clients/silos.mjs", max(SILO_COUNTS) + len(COMMANDS)]
+    silos = stack.enter_context(started(process.LOAD_CORE, command))
     ports = json.loads(silos.stdout.readline())
 
     for protocol in ports:
-        for number, port in enumerate(ports[protocol]):
+        for number, port in enumerate(ports[protocol][:max(SILO_COUNTS)]):
             request = qvtd.messages.RegisterSiloRequest(silo={"silo_id": f"{protocol}-{number}", "port": port})
             request.silo.address = "127.0.0.1"
             for count in SILO_COUNTS:
@@ -123,9 +126,9 @@ def print_calls(program: Program, client: str, protocol: str, port: int) -> None
     """The plain client calls one address, as it would call a load balancer."""
     order = {"subject": client, "address": f"127.0.0.1:{port}"}
     table.print_title(f"CPU time of a call with {client}", *CALL_COLUMNS)
-    program.warm_up(**order, service=f"{protocol}-{SILO_COUNTS[0]}", size=100)
 
     for count in SILO_COUNTS:
+        program.warm_up(**order, service=f"{protocol}-{count}", size=100)
         for name, (size, times) in BODIES.items():
             plain, ours, qvtctl = program.compare(**order, service=f"{protocol}-{count}", size=size, times=times)
             cells = [table.figure(value, 0) for value in (plain, ours, qvtctl)]
@@ -147,7 +150,7 @@ def run(bench: Any) -> list[str]:
                                core=process.LOAD_CORE)
         stack.callback(qvtd.stop)
         ports = start_silos(stack, qvtd)
-        programs = {language: Program(bench, stack, qvtd, language) for language in COMMANDS}
+        programs = {language: Program(bench, stack, qvtd, language, ports["http"].pop()) for language in COMMANDS}
 
         for client, (language, protocol) in CLIENTS.items():
             print_calls(programs[language], client, protocol, ports[protocol][0])
