@@ -43,7 +43,7 @@ SILO_COUNTS = (3, 100)
 # The bytes that a call sends and gets back, and the calls of a round.
 BODIES = {"100 B": (100, 300), "256 KiB": (256 * 1024, 50)}
 # The pause within each request and after it, in seconds, and the requests of a round.
-# Without pauses, qvtctl reads many lines each time that it wakes up. With them, it wakes up for each line.
+# Without pauses, qvtctl reads many lines each time that it wakes up. With them, it reads only a few.
 PACES = {"without pauses": (0, 2000), "with pauses of 1 ms": (0.001, 100)}
 
 
