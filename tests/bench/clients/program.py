@@ -10,6 +10,7 @@ import inspect
 import itertools
 import json
 import os
+import socket
 import sys
 import time
 
@@ -31,6 +32,13 @@ actors = (f"order-{number}" for number in itertools.count())
 def check(answer, body):
     if len(answer) != len(body):
         sys.exit(f"the answer has {len(answer)} bytes, not {len(body)}")
+
+
+def connect_without_delay(*arguments, connect=socket.create_connection, **options):
+    """Debian 12's httpcore leaves Nagle's algorithm on. Each small POST would then wait 40 ms, also without qvt."""
+    connection = connect(*arguments, **options)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return connection
 
 
 def prepare_requests(with_qvt, service, address, size):
@@ -140,6 +148,7 @@ def repeat(runner, call, times):
 
 
 def main():
+    socket.create_connection = connect_without_delay
     print(os.getpid(), flush=True)
     with asyncio.Runner() as runner:
         for line in sys.stdin:
