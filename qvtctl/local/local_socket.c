@@ -17,6 +17,7 @@
 
 #include <uv.h>
 
+#include "base/backoff.h"
 #include "base/descriptors.h"
 #include "base/entropy.h"
 #include "base/hex.h"
@@ -29,7 +30,8 @@ enum {
     CONNECTIONS_MAX = 8192,
     OTHER_DESCRIPTORS = 256, /* for the trackers, the hooks and the handover of slots */
     ACCEPT_PAUSE_MS = 100,
-    REST_MS = 5,
+    REST_LONGEST_MS = 32,
+    BUSY_READ_BYTES = 2048, /* about 60 lines; the kernel keeps about 270 small writes for a connection */
     NAME_DIGITS = 16,
     READ_BYTES = 16384
 };
@@ -50,6 +52,7 @@ struct local_socket {
     struct list workers;   /* the connections that have shown the secret */
     struct list strangers; /* the other connections, the oldest one first */
     struct list resting;   /* the workers that are not read until `rest` ends */
+    uint32_t rest_ms;      /* the length of the last rest */
     size_t connection_count;
     size_t connections_max;
     bool has_logged_limit;
@@ -152,14 +155,21 @@ static void on_rest_over(uv_timer_t *timer)
 }
 
 /* To wake this thread costs a worker more than the rest of its counting. So if a connection only counts, its next lines
- * wait in the kernel for a moment, and are then read together. They outlast a crash of the worker there. */
-static void let_rest(struct connection *connection)
+ * wait in the kernel for a moment, and are then read together. They outlast a crash of the worker there. The rests grow, until
+ * a read shows that the kernel's buffer may fill up. */
+static void let_rest(struct connection *connection, size_t read_bytes)
 {
     struct local_socket *socket = connection->socket;
+    if (read_bytes >= BUSY_READ_BYTES) {
+        socket->rest_ms = 0;
+        (void)uv_timer_stop(&socket->rest);
+    }
+
     (void)uv_read_stop(stream_of(connection));
     list_push_back(&socket->resting, &connection->rest_node);
     if (!uv_is_active((uv_handle_t *)&socket->rest)) {
-        (void)uv_timer_start(&socket->rest, on_rest_over, REST_MS, 0);
+        socket->rest_ms = backoff_next_ms(socket->rest_ms, 1, REST_LONGEST_MS);
+        (void)uv_timer_start(&socket->rest, on_rest_over, socket->rest_ms, 0);
     }
 }
 
@@ -193,7 +203,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
         list_push_back(&socket->workers, &connection->node);
     }
     if (worker_only_counts(&connection->worker) && connection->answers.len == 0 && len > 0 && len < READ_BYTES) {
-        let_rest(connection);
+        let_rest(connection, (size_t)len);
     }
     if (served_has_unanswered(&socket->context.served) && !uv_is_active((uv_handle_t *)&socket->second)) {
         (void)uv_timer_start(&socket->second, on_second, 1000, 1000);

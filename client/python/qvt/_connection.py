@@ -53,7 +53,7 @@ def find_wrapper() -> Access | None:
 
 
 class Connection:
-    """Holds all lines back until qvtctl has shown its proof. Only `receive` can block.
+    """Holds all lines back until qvtctl has shown its proof. Only `flush` and `receive` can block.
 
     After an OSError, the connection is of no more use.
     """
@@ -84,6 +84,17 @@ class Connection:
             del self.unsent[: self._open_socket().send(self.unsent, socket.MSG_NOSIGNAL)]
         except BlockingIOError:
             pass
+
+    def flush(self, wait_s: float) -> None:
+        """Waits until the socket has room, and sends what is left."""
+        stream = self._open_socket()
+        try:
+            stream.settimeout(wait_s)
+            self.send(b"")
+        except TimeoutError:
+            pass
+        finally:
+            stream.setblocking(False)
 
     def receive(self, wait_s: float = 0) -> list[bytes]:
         """Returns the answers that have arrived, which may be none."""

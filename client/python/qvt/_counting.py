@@ -17,6 +17,7 @@ COUNTED = "qvt.counted"
 _FIELD_MAX_BYTES = 1024
 _UNSENT_MAX_BYTES = 256 * 1024  # with more, new requests are not counted
 _PROOF_S = 0.25
+_ROOM_S = 0.1
 _RECONNECT_S = 1.0
 
 
@@ -28,6 +29,7 @@ class _Reporter:
         self._lock = threading.RLock()  # the garbage collector can end a request while this thread holds the lock
         self._connection: Connection | None = None
         self._connected_at: float | None = None
+        self._is_stuck = False
 
     def begin(self, line: bytes) -> Connection | None:
         """Returns the connection for the request's end, or None if the request is not counted."""
@@ -74,9 +76,20 @@ class _Reporter:
             connection.send(line)
             if not connection.is_proven:
                 connection.receive()
+            elif connection.unsent or self._is_stuck:
+                self._wait_for_room(connection)
         except (OSError, SetupError):
             if connection is self._connection:
                 self.close()
+
+    def _wait_for_room(self, connection: Connection) -> None:
+        """A burst can fill the socket. If no request followed, its last lines would stay behind.
+
+        If the wrapper is stopped, only one request waits for it.
+        """
+        if not self._is_stuck:
+            connection.flush(_ROOM_S)
+        self._is_stuck = bool(connection.unsent)
 
 
 _reporter_of_pid: dict[int, _Reporter] = {}
