@@ -118,6 +118,12 @@ class Wrapping(Case):
         qvt.wsgi(lambda *_: file)(environ, None).close()
         self.assertTrue(file.closed)
 
+    def test_the_last_lines_of_a_burst_do_not_wait_for_another_request(self):
+        app = qvt.wsgi(lambda environ, respond: respond("200 OK", []) and [b"ok"])
+        for number in range(2000):
+            app({"REQUEST_METHOD": "GET", "PATH_INFO": f"/burst/{number}"}, lambda *_: None)
+        self.assertEqual(self.results("/burst/1999"), ["200"])
+
     def test_a_stopped_or_dead_qvtctl_holds_no_request_and_fills_no_memory(self):
         source = """
             import signal, os, subprocess, tracemalloc, qvt
