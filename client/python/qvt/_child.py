@@ -9,6 +9,7 @@ import sysconfig
 from pathlib import Path
 
 from ._connection import LINE_MAX_BYTES, Access
+from ._descriptors import OwnSocket
 from ._errors import SetupError
 
 _MISSING = (
@@ -26,7 +27,7 @@ class Child:
 
     def __init__(self, timeout_s: float) -> None:
         self._process: subprocess.Popen[bytes] | None = None
-        self._stdin: socket.socket | None = None
+        self._stdin: OwnSocket | None = None
         self._parent_pid = os.getpid()
         command = [_find_qvtctl(), "route", "local", _name_of_program()]
 
@@ -41,7 +42,7 @@ class Child:
 
     def is_alive(self) -> bool:
         try:
-            return self._stdin is not None and self._stdin.recv(1) != b""
+            return self._stdin is not None and self._stdin.is_intact() and self._stdin.stream.recv(1) != b""
         except OSError as error:
             return isinstance(error, BlockingIOError)
 
@@ -52,15 +53,14 @@ class Child:
             self._process.wait()
 
     def __del__(self) -> None:
-        if self._stdin is not None:
-            self._stdin.close()
         if self._process is not None:
             self._process.returncode = 0  # Popen would warn that it still runs, but forks may still need it
 
     def _start(self, command: list[str], timeout_s: float) -> bytes:
         """Returns the line that qvtctl has printed. The new session keeps the terminal's Ctrl-C away from it."""
-        self._stdin, its_stdin = socket.socketpair()
-        self._stdin.setblocking(False)
+        stdin, its_stdin = socket.socketpair()
+        stdin.setblocking(False)
+        self._stdin = OwnSocket(stdin)
         stdout, its_stdout = socket.socketpair()
         stdout.settimeout(timeout_s)
 

@@ -4,6 +4,7 @@ import os
 import socket
 from typing import NamedTuple
 
+from ._descriptors import OwnSocket
 from ._errors import SetupError
 
 LINE_MAX_BYTES = 16384
@@ -58,18 +59,17 @@ class Connection:
     After an OSError, the connection is of no more use.
     """
 
-    _socket: socket.socket | None = None
-
     def __init__(self, access: Access) -> None:
         self.is_proven = False
         self.unsent = bytearray()
         self._access = access
         self._unfinished = b""
 
-        self._socket = socket.socket(socket.AF_UNIX)
-        self._socket.setblocking(False)
-        self._socket.connect(b"\0" + access.name)
-        self._socket.send(join_fields(b"hello", _VERSION, access.secret) + b"\n", socket.MSG_NOSIGNAL)
+        stream = socket.socket(socket.AF_UNIX)
+        self._socket: OwnSocket | None = OwnSocket(stream)
+        stream.setblocking(False)
+        stream.connect(b"\0" + access.name)
+        stream.send(join_fields(b"hello", _VERSION, access.secret) + b"\n", socket.MSG_NOSIGNAL)
 
     def fileno(self) -> int:
         return self._open_socket().fileno()
@@ -113,12 +113,10 @@ class Connection:
             self._socket.close()
             self._socket = None
 
-    __del__ = close
-
     def _open_socket(self) -> socket.socket:
         if self._socket is None:
             raise ConnectionError("the connection is closed")
-        return self._socket
+        return self._socket.stream
 
     def _read(self, wait_s: float) -> bytes:
         stream = self._open_socket()

@@ -75,10 +75,11 @@ def _read_fixed_addresses() -> dict[str, str]:
     text = os.environ.get("QVT_FIXED", "").strip()
     addresses: dict[str, str] = {}
 
-    for entry in text.split(",") if text else ():
+    for number, entry in enumerate(text.split(",") if text else (), start=1):
         found = _FIXED_ENTRY.fullmatch(entry.strip())
         if found is None or not 0 < int(found["port"]) < 65536:
-            raise SetupError(f"QVT_FIXED: {entry!r} is not SERVICE=HOST:PORT, as in pricing=localhost:8080")
+            # The error does not show the entry, because a URL may hold a password.
+            raise SetupError(f"entry {number} of QVT_FIXED is not SERVICE=HOST:PORT, as in pricing=localhost:8080")
         if found["name"] in addresses:
             raise SetupError(f"QVT_FIXED names {found['name']!r} twice")
         addresses[found["name"]] = found["address"]

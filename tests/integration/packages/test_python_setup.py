@@ -79,9 +79,9 @@ class Arguments(Case):
         self.assertIn(["need", self.name, "1.0.0", "backward", "tier=gold,gpu", "east"], self.tap.lines)
 
     def test_wrong_fixed_addresses_are_refused(self):
-        for text in "a", "a=b", "a=b:0", "a=b:65536", "a=http://b:1", "a=::1:80", "a=b:1,", "a=b:1,a=b:2":
+        for text in "a", "a=b", "a=b:0", "a=b:65536", "a=http://u:secret@b:1", "a=::1:80", "a=b:1,", "a=b:1,a=b:2":
             with self.subTest(text), mock.patch.dict(os.environ, QVT_FIXED=text):
-                self.assertRaisesRegex(qvt.SetupError, "QVT_FIXED", self.service)
+                self.assertRaisesRegex(qvt.SetupError, "^(?!.*secret).*QVT_FIXED", self.service)
 
     def test_a_fixed_address_needs_neither_qvtctl_nor_linux(self):
         source = "import asyncio, os, requests, socket\ndel os.register_at_fork, socket.AF_UNIX, socket.MSG_NOSIGNAL\n"
@@ -214,6 +214,21 @@ os._exit(0)""")
         self.assertEqual(self.evaluate(program, "").split(), ["ann"] * 3)
         self.assertEqual(len({seen.port for seen in self.seen}), 2)
         harness.until(lambda: not self.children(), what="the end of qvtctl")
+
+    def test_a_daemon_that_closes_all_descriptors_keeps_its_own_sockets(self):
+        source = CALLER + """
+import socket
+call()
+if os.fork():
+    os._exit(0)
+os.closerange(3, 256)
+pairs = [socket.socketpair() for _ in range(10)]
+for one, other in pairs:
+    one.send(b"x"), other.send(b"x")
+print(call(), {end.recv(9, socket.MSG_DONTWAIT) for pair in pairs for end in pair})
+os._exit(0)"""
+
+        self.assertEqual(self.run_python(source), "ann {b'x'}")
 
     def test_a_fork_replaces_the_killed_qvtctl_of_its_parent(self):
         program, child = self.start_caller()

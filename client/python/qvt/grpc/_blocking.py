@@ -19,6 +19,7 @@ from ._not_run import NotRun
 
 _READY = grpc.ChannelConnectivity.READY.value[0]
 _FAILED = grpc.ChannelConnectivity.TRANSIENT_FAILURE.value[0]
+_TRUST_S = 10 * STATE_LAG_S
 
 # gRPC 1.51 notices that a silo has closed the connection only while a thread waits on the channel, and 1.71 needs no
 # such help. The wait takes up to 1 ms, so a call does it only after this pause.
@@ -112,11 +113,25 @@ def _becomes_ready(silo: Silo, within_s: float) -> bool:
     return bool(state == _READY)
 
 
+def _has_lost_connection(silo: Silo) -> bool:
+    """One thread of gRPC ends all futures of a channel, so it waits for a change of state only once in a while.
+
+    If a loss is taken for an answer, the program gets the same error, and the call is not repeated.
+    """
+    if time.monotonic() - silo.client.stayed_ready_at < _TRUST_S:
+        return bool(_state_of(silo) != _READY)
+    if _leaves_state(silo, _READY, STATE_LAG_S):
+        return True
+
+    silo.client.stayed_ready_at = time.monotonic()
+    return False
+
+
 def _outcome_of(ended: Any, call: Call, silo: Silo) -> Outcome | None:
     """Returns None if the silo has answered, or if the program has cancelled the call."""
     if call.has_timed_out(ended.code()):
         return b"timeout"
-    if ended.code() is grpc.StatusCode.UNAVAILABLE and _leaves_state(silo, _READY, STATE_LAG_S):
+    if ended.code() is grpc.StatusCode.UNAVAILABLE and _has_lost_connection(silo):
         return b"lost"
     return None
 

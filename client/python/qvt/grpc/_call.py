@@ -35,6 +35,7 @@ class Stock:
 
     def __init__(self, channel: Any) -> None:
         self.channel = channel
+        self.stayed_ready_at = -math.inf  # when the silo's program was last seen to send UNAVAILABLE itself
         self._callables: dict[str, tuple[Method, Any]] = {}
 
     def find_callable(self, method: Method) -> Any:
