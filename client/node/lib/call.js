@@ -9,6 +9,7 @@ import { Attempt } from './attempt.js';
 import { NotRun, SetupError } from './errors.js';
 import { toText } from './lines.js';
 import { agentFor } from './pools.js';
+import { afterReading } from './timer.js';
 
 /** @import { Dispatcher } from 'undici' */
 /** @import { readRequest } from './request.js' */
@@ -117,7 +118,7 @@ export class Call {
 
     // After a block of the event loop, timers fire before Node reads the responses that have arrived in time.
     if (this.#hasTimedOut) {
-      setImmediate(abort);
+      afterReading(abort);
     } else {
       abort();
     }

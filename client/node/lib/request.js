@@ -55,7 +55,13 @@ function readHeaders(given) {
   const headers = new Headers();
 
   for (const [name, value] of entries) {
-    headers.append(name, String(name).toLowerCase() === 'qvt-actor' ? encodeActor(String(value)) : value);
+    const key = String(name).toLowerCase();
+
+    // A program passes these headers on even if it has got none. fetch would send the text "undefined".
+    const isMissing = value === undefined || value === null;
+    if (isMissing && (key === 'qvt-actor' || key === 'idempotency-key')) continue;
+
+    headers.append(name, key === 'qvt-actor' ? encodeActor(String(value)) : value);
   }
   return headers;
 }
@@ -88,7 +94,7 @@ export function readRequest(host, input, init) {
     init: { ...init, headers, redirect: mustRefuseRedirect ? 'error' : 'manual' },
 
     actor: headers.get('qvt-actor') ?? '',
-    hasIdempotencyKey: headers.has('idempotency-key'),
+    hasIdempotencyKey: Boolean(headers.get('idempotency-key')),
     hasStreamedBody: Symbol.asyncIterator in Object(init.body ?? request?.body),
     signal: init.signal === undefined ? request?.signal : init.signal,
     hasOwnTimeout: Boolean(init.signal),

@@ -13,6 +13,7 @@ import { errorMonitor } from 'node:events';
 /**
  * @typedef {object} Caller The other end of a connection.
  * @property {boolean} hasLeft Whether it has closed or broken the connection before the program did.
+ * @property {number} sentBytes What the connection had sent at the end of its last counted response.
  * @property {(() => void)[]} onClose What its open requests do when the connection closes, oldest first.
  */
 
@@ -25,7 +26,7 @@ const callers = new WeakMap();
 /** @param {Socket} socket */
 function watchCaller(socket) {
   /** @type {Caller} */
-  const caller = { hasLeft: false, onClose: [] };
+  const caller = { hasLeft: false, sentBytes: 0, onClose: [] };
 
   // These listeners run before those of the server, which close the program's side too.
   /** @this {Socket} */
@@ -66,6 +67,17 @@ function preceded(object, method, listener) {
 }
 
 /**
+ * Whether a response has ended before its Content-Length. Node has no public names for these facts.
+ *
+ * @param {any} response
+ * @param {number} sentBytes All bytes of the response, with its headers.
+ */
+function isShort(response, sentBytes) {
+  const hasLength = response._hasBody && !response.chunkedEncoding;
+  return hasLength && sentBytes - response._header.length < response._contentLength;
+}
+
+/**
  * Watches a response of HTTP/1.
  *
  * @param {CountedRequest} counted
@@ -97,6 +109,10 @@ export function watchResponse(counted, response, socket) {
   // end() emits this event. The kernel has a small response by then, and the program may exit before 'finish'.
   response.on('prefinish', () => {
     if (!socket.writable) return;
+
+    const sentBefore = caller.sentBytes;
+    caller.sentBytes = socket.bytesWritten;
+    if (isShort(response, caller.sentBytes - sentBefore)) counted.end('failed');
 
     counted.respond();
     if (socket.writableLength === 0) return onSent();

@@ -1,5 +1,16 @@
 const STEP_MS = 100;
 const LONGEST_STEP_MS = 2 * STEP_MS;
+const READING_TURNS = 16;
+
+/**
+ * Calls back when Node has had time to read what has arrived. A large response takes several turns of the event loop.
+ *
+ * @param {() => void} callback
+ */
+export function afterReading(callback, turnsLeft = READING_TURNS) {
+  if (turnsLeft === 0) return callback();
+  setTimeout(afterReading, 1, callback, turnsLeft - 1);
+}
 
 /**
  * Calls `onTimeout` after `timeoutMs`, not counting the time in which the event loop was blocked.

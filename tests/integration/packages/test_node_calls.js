@@ -104,6 +104,15 @@ describe('requests', { concurrency: true }, () => {
     assert.deepEqual([...new Set(asked.map((fields) => fields[6]))], ['zoë', '日本', 'a\\tb\\\\']);
   });
 
+  test('a missing or empty header names no actor, and makes no call safe', async () => {
+    const service = await startService((response) => response.destroy());
+    for (const value of [undefined, null, '']) {
+      const headers = { 'Idempotency-Key': value, 'qvt-actor': value };
+      await assert.rejects(service.fetch('/', { method: 'POST', headers }), mayHaveRun);
+    }
+    assert.deepEqual(service.requests().map(({ headers }) => headers['qvt-actor']), [undefined, undefined, '']);
+  });
+
   test('labels and the zone choose the silo', async () => {
     const name = uniqueName();
     for (const [tenant, zoneId] of [['nörth', 'east'], ['south', 'west']]) {
@@ -274,8 +283,8 @@ describe('connections', { concurrency: true }, () => {
   });
 
   test('a blocked event loop causes no timeout', async () => {
-    const service = await startService((response) => setTimeout(() => response.end('ok'), 200));
-    await service.fetch('/');
+    const service = await startService((response) => setTimeout(() => response.end('ok'.padEnd(400_000)), 200));
+    await (await service.fetch('/')).text();
 
     async function main({ Service }, name) {
       const { subscribe, unsubscribe } = await import('node:diagnostics_channel');
@@ -286,11 +295,12 @@ describe('connections', { concurrency: true }, () => {
       setImmediate(block, 5100);
       const blockSoon = () => setImmediate(block, 1600);
       subscribe('undici:client:beforeConnect', blockSoon);
-      console.log(await (await fetch('/', { method: 'POST' })).text());
+      console.log((await (await fetch('/', { method: 'POST' })).text()).trim());
 
       unsubscribe('undici:client:beforeConnect', blockSoon);
       subscribe('undici:request:bodySent', () => setImmediate(block, 3000));
-      console.log(await (await fetch('/', { method: 'POST', signal: AbortSignal.timeout(2500) })).text());
+      const response = await fetch('/', { method: 'POST', signal: AbortSignal.timeout(2500) });
+      console.log((await response.text()).trim());
     }
     assert.equal(await new Program(main, service.name, { QVT_SOCKET: relay.address }).output(), 'ok\nok');
     assert.deepEqual(service.outcomes(), []);

@@ -64,6 +64,9 @@ const ANSWERS = [
 
 const HTTP1_ANSWERS = [
   ...ANSWERS,
+  ['sends less than it promised', (response) => response.writeHead(200, { 'content-length': 4 }).end('abc'), 'failed'],
+  ['sends what it promised', (response) => response.writeHead(200, { 'content-length': 4 }).end('äö'), '200'],
+  ['names the length in a 304', (response) => response.writeHead(304, { 'content-length': 4 }).end(), '304'],
   ['closes the connection', (response) => response.socket.end(), 'failed'],
   ['closes it in mid-answer', (response) => response.write('a', () => response.socket.end()), 'failed'],
   ['answers on a closed connection', (response) => [response.socket.end(), response.end('ok')], 'failed'],
