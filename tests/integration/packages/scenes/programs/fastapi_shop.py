@@ -38,7 +38,8 @@ async def front(request: fastapi.Request):
 async def order(request: fastapi.Request):
     shop.note("ran", (await request.body()).decode())
     if shop.FAULT == "error":
-        raise RuntimeError("a bug")
+        # After an exception, uvicorn also closes the connection, which could lose the caller's next call.
+        raise fastapi.HTTPException(500)
     if shop.FAULT == "drop":
         return StreamingResponse(cut_off())
     if shop.FAULT == "slow":
