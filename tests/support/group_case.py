@@ -95,6 +95,10 @@ class GroupCase(harness.TestCase):
         for _ in range(5):
             self.serve_calls(callers, outcome)
 
+        # A tracker sets a silo's calls apart only after it has heard of the labeled caller.
+        for tracker in {self.tracker_of(silo_id) for silo_id in self.reports}:
+            harness.until(lambda: "trainer" in harness.qvtctl("versions", server=tracker).stdout, what="the caller")
+
         self.deploy("new-1", "new-2", "new-3", "new-4")
         rollout = self.serve_until_end(callers, outcome)
         self.assertEqual(("ROLLOUT_STATE_ROLLED_BACK", 0, verdict),
