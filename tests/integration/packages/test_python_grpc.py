@@ -17,6 +17,7 @@ from python_case import Case, in_background
 
 import qvt
 import qvt.grpc
+from qvt.grpc import _blocking
 
 Code = grpc.StatusCode
 KINDS = {"Unary": "unary_unary", "Repeat": "unary_stream", "Join": "stream_unary", "Echo": "stream_stream"}
@@ -309,6 +310,17 @@ class Blocking(Rules, GrpcCase):
 class Futures(Rules, GrpcCase):
     def unary(self, request, **options):
         return self.stub.Unary.future(request, **options).result()
+
+    def test_futures_that_end_as_unavailable_share_their_wait(self):
+        self.register(self.grpc_server())
+        self.connect()
+
+        with mock.patch.object(_blocking, "_leaves_state", wraps=_blocking._leaves_state) as waits:
+            futures = [self.stub.Unary.future(b"abort") for _ in range(100)]
+            self.assertEqual({future.code() for future in futures}, {Code.UNAVAILABLE})
+
+        # Each of these waits holds up all other futures of the channel.
+        self.assertLess(sum(call.args[2] == _blocking.STATE_LAG_S for call in waits.call_args_list), 100)
 
     def test_a_future_can_be_cancelled(self):
         self.register(self.grpc_server())
