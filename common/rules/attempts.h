@@ -57,7 +57,7 @@ struct attempts_call {
 
 /* The best silo that this round has not tried. */
 struct attempts_pick {
-    uint64_t incarnation; /* 0: there is none */
+    uint64_t incarnation; /* 0 if no such silo is left */
     bool has_home;
     bool is_moving;
 };

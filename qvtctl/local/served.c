@@ -95,7 +95,7 @@ static void forget_request(struct served *served, struct request *request)
     free_request(served, request);
 }
 
-/* Such requests come to a broken build as often as to a good one, and most of them succeed there too. */
+/* Health checks and scrapes usually succeed on a broken build too, so counting them would hide its failures. */
 static bool is_probe(qvt_slice user_agent)
 {
     static const char *const beginnings[] = {"qvtctl", TRIAL_USER_AGENT, "kube-probe/", "Prometheus/"};

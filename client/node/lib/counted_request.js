@@ -38,7 +38,7 @@ function openConnection() {
     connection = connectToWrapper();
     return connection;
   } catch {
-    return undefined; // QVT_SOCKET is wrong. The server must run all the same.
+    return undefined; // A wrong QVT_SOCKET turns counting off, but must not fail the request.
   }
 }
 

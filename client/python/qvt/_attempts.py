@@ -17,6 +17,7 @@ CONNECT_S = 1.0
 IDLE_S = 1.0  # gunicorn closes an idle connection after 2 s, and a call that it receives just then is lost
 IDLE_CONNECTIONS_MAX = 64
 REFUSED_STATUS = 421
+_TIMEOUT_MAX_MS = 2**31 - 1
 _REPORT_S = 0.1  # how long a call that has already failed waits for qvtctl
 
 Outcome = Literal[b"unreached", b"refused", b"lost", b"timeout"]
@@ -39,6 +40,13 @@ def encode_actor(actor: str | bytes) -> bytes:
         return actor.encode("latin-1").decode().encode()
     except UnicodeError:
         return actor.encode()
+
+
+def _format_timeout(timeout_s: float | None) -> bytes:
+    """Returns whole milliseconds, and at least 1, because qvtctl reads 0 as no timeout."""
+    if timeout_s is None:
+        return b""
+    return b"%d" % min(max(timeout_s * 1000, 1), _TIMEOUT_MAX_MS)
 
 
 class Attempts:
@@ -65,7 +73,7 @@ class Attempts:
         self._deadline = deadline
 
         self._outcome = b"first"
-        self._state = b"" if timeout_s is None else b"%d" % min(max(timeout_s * 1000, 1), 2**31 - 1)
+        self._state = _format_timeout(timeout_s)
         self._unreached: Exception | None = None
         self._unanswered: Exception | None = None
 
