@@ -53,6 +53,11 @@ const char *own_advice_reach_flags(void)
     return reach_flags;
 }
 
+const char *own_advice_cluster(void)
+{
+    return cluster;
+}
+
 qvt_slice own_advice_argument(void)
 {
     return qvt_slice_text(argument);

@@ -11,6 +11,9 @@ void own_advice_begin(const struct invocation *invocation);
 /* The flags that the user has typed to reach the tracker, each behind a blank. */
 const char *own_advice_reach_flags(void);
 
+/* The cluster that the user has chosen, or "". */
+const char *own_advice_cluster(void);
+
 /* The first argument of the running command, for answers that do not repeat it. */
 qvt_slice own_advice_argument(void);
 

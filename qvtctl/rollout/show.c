@@ -15,13 +15,14 @@
 #include "qvtctl/cli/output/json.h"
 #include "qvtctl/cli/output/show.h"
 #include "qvtctl/cli/output/unanswered.h"
+#include "qvtctl/cli/own_advice.h"
 #include "qvtctl/cli/rpcs.h"
 #include "qvtctl/rollout/endpoints.h"
-#include "qvtctl/rollout/hang_advice.h"
 #include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
+#include "rules/guard/hang_advice.h"
 
 /* A summary names at most so many types or warnings. */
 enum { FEW = 5 };
@@ -486,7 +487,7 @@ static void add_findings(struct text_table *table, const rollout_message *rollou
         table_add_styled(table, STYLE_BAD, "%s", finding_of_stop(rollout)->text);
 
         char advice[HANG_ADVICE_MAX];
-        hang_advice_describe(advice, rollout);
+        hang_advice_describe(advice, rollout, own_advice_cluster(), own_advice_reach_flags());
         table_add_pair(table, "advice", advice);
     }
     if (finding_asks_operator(rollout)) {

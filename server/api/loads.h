@@ -1,4 +1,4 @@
-/* Where the actors of a service or of an actor type belong: now, or after an action on a rollout. */
+/* Where the actors of a service or of an actor type belong: now, or after an action on a rollout or a build. */
 #ifndef QVT_SERVER_API_LOADS_H
 #define QVT_SERVER_API_LOADS_H
 
@@ -23,5 +23,9 @@ struct loads_fields {
  * `rollout` itself if the action would change nothing. */
 void loads_encode(struct encoder *encoder, struct loads_fields fields, const struct cluster *cluster,
                   const rollout_message *rollout, const rollout_message *after);
+
+/* The same for the preview of a change of a service's record. `after` is its lineup as the change would leave it. */
+void loads_encode_service_preview(struct encoder *encoder, struct loads_fields fields, const struct cluster *cluster,
+                                  const struct mirror_service *service, const struct lineup *after);
 
 #endif

@@ -188,6 +188,30 @@ class Builds(PipelineCase):
         self.run_ok("rollout", "start", "orders", "two")
         self.look(TIME_OVER, "two")
 
+    def assert_rejection_matches_preview(self, build, gradually=False):
+        rejection = {"service": "orders", "action": "BUILD_ACTION_REJECT", "build": build, "gradually": gradually, "why": "bad"}
+        before = self.run_json("services")["services"]
+        preview = self.server.curl("POST", "/v1/change-check", {"controlBuild": rejection}).json
+        self.assertEqual(before, self.run_json("services")["services"])
+
+        self.assertEqual(200, self.server.curl("POST", "/v1/services/orders/builds", rejection).status)
+        result = self.run_json("rollout", "status", "orders")
+        self.assertEqual(result["effect"], preview["effect"].replace("would belong", "belong").replace("would get", "gets"))
+        shares = [{load["name"]: (load["standing"], load["basisPoints"]) for load in answer["loads"] if "basisPoints" in load}
+                  for answer in (result, preview)]
+        self.assertEqual(*shares)
+
+    def test_the_preview_of_a_rejection_has_the_shares_that_the_rejection_gives(self):
+        for build, count in ("one", 1), ("two", 4), ("three", 4):
+            self.deploy(build, *(f"{build}-{n}" for n in range(count)))
+            if build == "two":
+                self.complete()
+
+        self.assert_rejection_matches_preview("two", gradually=True)  # it is current, and the open rollout pauses
+        self.assert_rejection_matches_preview("two")
+        self.assert_rejection_matches_preview("three", gradually=True)  # it is the target
+        self.assert_rejection_matches_preview("three")
+
     def test_a_policy_of_a_service_needs_no_steps_and_survives_a_round_trip(self):
         file = Path(self.folder, "qvt.yaml")
         file.write_text("policies: [{service: orders, rollout: {keepCurrent: true, maxLoad: 2.5}}]")

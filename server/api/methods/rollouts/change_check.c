@@ -1,13 +1,17 @@
 /* CheckChange. The tracker first asks the other trackers for their callers. It then proposes the write into a batch that
- * it never stores, and lets server/control/rollouts/harms.c compare that batch with the mirror.
+ * it never stores, and lets server/control/rollouts/harms.c compare that batch with the mirror. For a rejection,
+ * the answer also has a preview from that batch.
  *
  * If the other trackers cannot be asked, the check uses the callers that this tracker knows. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "server/propose/rollouts/preview.h"
 #include "server/control/rollouts/harms.h"
 #include "server/api/find/demand.h"
 #include "server/api/handlers.h"
+#include "server/api/loads.h"
 #include "server/api/methods/drains/stop_check.h"
+#include "server/api/methods/rollouts/rollback_warnings.h"
 #include "server/api/read.h"
 
 #define CHANGE(name) QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_##name
@@ -116,8 +120,29 @@ static qvt_status compare_batch(struct harms *harms, const struct cluster *clust
     return harms_of_changes(harms, finds_needs(cluster), batch);
 }
 
+static bool is_rejection(const check_change_request *request)
+{
+    return request->change_case == CHANGE(CONTROL_BUILD) && (int)request->control_build->action == BUILD_ACTION_REJECT;
+}
+
+static void encode_preview(struct read *read, const struct batch *batch, const control_build_request *rejection)
+{
+    const struct loads_fields fields = {CHECK_CHANGE_RESPONSE_FIELD_LOADS, CHECK_CHANGE_RESPONSE_FIELD_EFFECT};
+    const struct mirror_service *service =
+        mirror_service(replica_mirror(read->cluster->replica), qvt_slice_text(rejection->service));
+    if (service == NULL) {
+        return; /* the request repeats an earlier one, and the service has been deleted since then */
+    }
+
+    struct lineup after;
+    preview_read_lineup(&after, &(struct preview){.batch = batch}, service->name);
+    loads_encode_service_preview(&read->encoder, fields, read->cluster, service, &after);
+    rollback_warn_of_rejection(&read->encoder, CHECK_CHANGE_RESPONSE_FIELD_WARNINGS, read->cluster, service, &after,
+                               qvt_slice_text(rejection->build), true);
+}
+
 /* A cluster that nobody has created has no callers. */
-static qvt_status find_harms(struct harms *harms, const struct read *read, const check_change_request *request,
+static qvt_status try_change(struct harms *harms, struct read *read, const check_change_request *request,
                              qvt_error *error)
 {
     if (request->change_case == CHANGE(RELEASE_SERVICE)) {
@@ -137,6 +162,9 @@ static qvt_status find_harms(struct harms *harms, const struct read *read, const
     if (status == QVT_OK && read->cluster != NULL) {
         status = explain_failure(compare_batch(harms, read->cluster, trial.batch, request), error);
     }
+    if (status == QVT_OK && read->cluster != NULL && is_rejection(request)) {
+        encode_preview(read, trial.batch, request->control_build);
+    }
     batch_free(trial.batch);
     return status;
 }
@@ -144,7 +172,7 @@ static qvt_status find_harms(struct harms *harms, const struct read *read, const
 static qvt_status check_change(struct read *read, const void *request, qvt_error *error)
 {
     struct harms harms = {.count = 0};
-    QVT_TRY(find_harms(&harms, read, request, error));
+    QVT_TRY(try_change(&harms, read, request, error));
 
     struct encoder *encoder = &read->encoder;
     for (const struct harm *harm = harms.list; harm < harms.list + harms.count; harm++) {

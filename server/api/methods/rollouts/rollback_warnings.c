@@ -5,7 +5,6 @@
 #include "server/api/methods/rollouts/rollback_warnings.h"
 
 #include "base/utf8.h"
-#include "server/mirror/rollouts/lineup.h"
 #include "server/api/find/demand.h"
 #include "server/mirror/rollouts/service_names.h"
 
@@ -171,16 +170,14 @@ void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster
 }
 
 void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                                const struct mirror_service *service, qvt_slice build)
+                                const struct mirror_service *service, const struct lineup *after, qvt_slice build,
+                                bool is_preview)
 {
-    struct lineup lineup;
-    mirror_read_lineup(&lineup, replica_mirror(cluster->replica), service->image);
-    const struct build *rejected = service_find_called(&lineup, build);
+    const struct build *rejected = service_find_called(after, build);
     if (rejected == NULL || rejected->record == NULL || rejected->standing != STANDING_REJECTED) {
         return;
     }
 
-    struct rollback rollback = {.rejected = build_record_of(rejected),
-                                .earlier = service_current_build(service->message)};
-    warn_of_callers(encoder, field, cluster, service, &rollback, false);
+    struct rollback rollback = {.rejected = build_record_of(rejected), .earlier = build_record_of(after->builds)};
+    warn_of_callers(encoder, field, cluster, service, &rollback, is_preview);
 }

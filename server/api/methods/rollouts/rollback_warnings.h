@@ -3,8 +3,7 @@
 #ifndef QVT_SERVER_API_METHODS_ROLLOUTS_ROLLBACK_WARNINGS_H
 #define QVT_SERVER_API_METHODS_ROLLOUTS_ROLLBACK_WARNINGS_H
 
-#include "server/mirror/rollouts/service.h"
-#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/api/api_impl.h"
 
 /* Names the callers of the rollout's target, and what the build before it can no longer find. It says nothing for a
@@ -12,8 +11,9 @@
 void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                    const rollout_message *rollout, bool is_preview);
 
-/* The same after the build with this name was rejected. */
+/* The same for the rejection of the build with this name. `after` is the service's lineup after the rejection. */
 void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                                const struct mirror_service *service, qvt_slice build);
+                                const struct mirror_service *service, const struct lineup *after, qvt_slice build,
+                                bool is_preview);
 
 #endif

@@ -13,6 +13,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/guard/hang_advice.h"
 #include "server/mirror/rollouts/view.h"
 #include "server/propose/rollouts/rollout_action.h"
 #include "server/api/find/demand.h"
@@ -264,6 +265,10 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
                                    image_message(image));
     }
     rollout_warn_of_notes(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror, image_message(image));
+
+    char advice[HANG_ADVICE_MAX];
+    hang_advice_describe(advice, image_message(image), read->cluster_name, "");
+    encode_text(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_ADVICE, advice);
 
     if (request->timeline) {
         audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);

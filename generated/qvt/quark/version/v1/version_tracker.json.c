@@ -839,6 +839,7 @@ static const struct json_field quark_version_v1_get_rollout_response_fields[] = 
     {"timeline", ",\"timeline\":", &quark_version_v1_audit_entry_json_type, NULL},
     {"loads", ",\"loads\":", &quark_version_v1_build_load_json_type, NULL},
     {"effect", ",\"effect\":", NULL, NULL},
+    {"advice", ",\"advice\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_get_rollout_response_json_type = {
     &quark__version__v1__get_rollout_response__descriptor, quark_version_v1_get_rollout_response_fields, false, NULL, NULL};
@@ -1139,6 +1140,9 @@ static const struct json_field quark_version_v1_check_change_response_fields[] =
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"harms", ",\"harms\":", &quark_version_v1_harm_json_type, NULL},
+    {"loads", ",\"loads\":", &quark_version_v1_build_load_json_type, NULL},
+    {"effect", ",\"effect\":", NULL, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_check_change_response_json_type = {
     &quark__version__v1__check_change_response__descriptor, quark_version_v1_check_change_response_fields, false, NULL, NULL};
