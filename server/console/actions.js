@@ -1,6 +1,6 @@
 // What an operator can change of silos and slots. Each action makes its request and its qvtctl command in one place.
 import { askFor } from './answers.js';
-import { drainOf, isAlive, livingSilos, siloNamed } from './cluster.js';
+import { drainOf, isAlive, isHeld, livingSilos, siloNamed } from './cluster.js';
 import { h } from './dom.js';
 import { ago, count } from './format.js';
 import { checkbox, field, note, options } from './parts.js';
@@ -23,7 +23,8 @@ const schedule = ({ siloId }, label, scheduling, effect) => ({
 export const cordon = silo => schedule(silo, 'Cordon', 'SCHEDULING_CORDONED',
   'The silo keeps its actors and gets no new ones, even after a restart. Uncordon takes this back.');
 /** @param {Silo} silo */
-const uncordon = silo => schedule(silo, 'Uncordon', 'SCHEDULING_SCHEDULABLE', 'All compatible callers get the silo again.');
+const uncordon = silo => schedule(silo, 'Uncordon', 'SCHEDULING_SCHEDULABLE',
+  isAlive(silo) ? 'All compatible callers get the silo again.' : 'If a silo registers with this id again, all compatible callers get it.');
 /** @param {Silo} silo */
 const stage = silo => schedule(silo, 'Stage', 'SCHEDULING_STAGED',
   'Only callers that ask for exactly its version get the silo. Uncordon takes this back.');
@@ -56,10 +57,9 @@ export const unregister = ({ siloId, etag }) => ({
 
 /** @param {Silo} silo */
 export function siloActions(silo) {
-  const isHeld = silo.scheduling === 'SCHEDULING_CORDONED' || silo.scheduling === 'SCHEDULING_STAGED';
-  if (!isAlive(silo)) return [];
+  if (!isAlive(silo)) return isHeld(silo) ? [uncordon(silo)] : [];
   if (drainOf(silo) || silo.scheduling === 'SCHEDULING_DRAINING') return [cancelDrain(silo), unregister(silo)];
-  return [...isHeld ? [uncordon(silo)] : [cordon(silo), stage(silo)], drain(silo), unregister(silo)];
+  return [...isHeld(silo) ? [uncordon(silo)] : [cordon(silo), stage(silo)], drain(silo), unregister(silo)];
 }
 
 /** @param {Silo[]} silent @returns {Action} */

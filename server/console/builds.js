@@ -145,6 +145,9 @@ const servicesByType = derived(() => groupBy(services().flatMap(service => servi
 /** @param {string} type */
 export const servicesWith = type => (servicesByType().get(type) ?? []).map(one => one.service);
 
+/** @param {Service} service */
+export const runningBuilds = service => service.builds.filter(build => build.silos.length > 0);
+
 /** A guessed service may be called after one of its types. A search for that name means only the type. @param {Service} service */
 export const searchNames = ({ name, record, types }) => !record && types.includes(name) ? [] : [name];
 

@@ -19,9 +19,9 @@ const votesCell = (rollout, row, counts = {}) => [count(counts.votes, worded(rol
     `${number(counts[kind])} ${kind === 'failed' ? failedWords(rollout.decision?.votes) : kind}`)]),
   counts.medianMs && [', ', h('span.muted', {}, `${number(counts.medianMs)} ms${row.firstAnswers ? ' for the first answer' : ''}`)]];
 
-/** @param {Rollout} rollout @param {number} atFirst so many rows */
-export const endpointsTable = (rollout, atFirst) => endpointsOf(rollout).length > 0 && [
-  h('div.endpoints', {}, table('Endpoints', ['Endpoint', 'Old build', 'New build'], endpointsOf(rollout).map(one => [
+/** @param {string} label @param {Rollout} rollout @param {number} atFirst so many rows */
+export const endpointsTable = (label, rollout, atFirst) => endpointsOf(rollout).length > 0 && [
+  h('div.endpoints', {}, table(label, ['Endpoint', 'Old build', 'New build'], endpointsOf(rollout).map(one => [
     [h('code', {}, one.endpoint), ' ', one.tolerated ? badge('tolerated') : one.unseen && badge('few votes')],
     votesCell(rollout, one, one.current), votesCell(rollout, one, one.target)]), '', atFirst)),
   note(worded(rollout, 'The worst come first. Each row counts one answer of each actor, usually the first. '

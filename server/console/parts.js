@@ -77,6 +77,8 @@ export const options = values => values.map(value => h('option', { value, key: v
 export const search = hint => h('input', { type: 'search', 'aria-label': 'Search', placeholder: hint, ...boundTo('q') });
 /** @param {string} message */
 export const failure = message => h('p.notice.bad', { role: 'alert' }, advice(message));
+/** @param {string[]} texts */
+export const warningNotices = texts => texts.map(text => h('p.notice.warn', {}, text));
 
 /** The class with the colour of a version: rejected, current, or a shade of newer or older. @param {string} type @param {string} version */
 export function colourOf(type, version) {
@@ -99,6 +101,9 @@ export const chip = (colour, name = '') => h(`span.version.${colour}${endsWithKe
 /** Stands beside the chip of a build, because a chip cuts a long name off. @param {string} [version] */
 export const versionNote = version => version && h('span.muted', {}, ` (${version})`);
 
+/** A build's name, version and standing. @param {import('./builds.js').Build} build */
+export const buildLabel = ({ colour, name, shownVersion, standing }) => [chip(colour, name), versionNote(shownVersion), standing && badge(standing)];
+
 /** @param {string} type @param {string} version */
 export const versionChip = (type, version = '') => chip(colourOf(type, version), version);
 
@@ -117,17 +122,30 @@ export const bar = parts => h('div', {},
   h('div.bar', {}, parts.filter(part => part.size > 0).map(part => h(`span.${part.colour}`, { '--size': part.size }))),
   row(parts.map(({ colour, href, text }) => h(`a.key.${colour}`, { href }, text))));
 
-/** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] @param {number} atFirst so many rows */
-export function table(label, columns, rows, ifEmpty, atFirst = ROWS_AT_ONCE) {
+/**
+ * The first items of a long list, and a button that shows more. The address records that for each list by its label.
+ * @template T @param {string} label @param {T[]} items @param {number} atFirst so many items
+ */
+export function firstOf(label, items, atFirst = ROWS_AT_ONCE) {
+  const name = `rows of ${label}`;
+  const most = Number(parameter(name)) || atFirst;
+  const more = items.length > most && row(h('button', { type: 'button', onclick: () => setParameters({ [name]: `${most * 2}` }) }, 'Show more'),
+    note(`${number(most)} of ${number(items.length)}`));
+  return { shown: items.slice(0, most), more };
+}
+
+/** On a phone, the cells of a row stand below each other, each with the name of its column. @param {string} column @param {Content} content */
+export const cell = (column, content) => h('td', { 'data-column': column }, content);
+
+/** @param {string} label @param {string[]} columns @param {Tag[]} rows */
+export const tableOf = (label, columns, rows) => h('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, h('table', {},
+  h('thead', {}, h('tr', {}, columns.map(column => h('th', { scope: 'col' }, column)))), h('tbody', {}, rows)));
+
+/** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] @param {number} [atFirst] so many rows */
+export function table(label, columns, rows, ifEmpty, atFirst) {
   if (rows.length === 0) return ifEmpty && note(ifEmpty);
-  const most = Number(parameter('rows')) || atFirst;
-  return [
-    h('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, h('table', {},
-      h('thead', {}, h('tr', {}, columns.map(column => h('th', { scope: 'col' }, column)))),
-      h('tbody', {}, rows.slice(0, most).map(cells => h('tr', {}, cells.map(cell => h('td', {}, cell))))))),
-    rows.length > most && row(h('button', { type: 'button', onclick: () => setParameters({ rows: `${most * 2}` }) }, 'Show more'),
-      note(`${number(most)} of ${number(rows.length)}`)),
-  ];
+  const { shown, more } = firstOf(label, rows, atFirst);
+  return [tableOf(label, columns, shown.map(cells => h('tr', {}, cells.map((content, index) => cell(columns[index], content))))), more];
 }
 
 /** Names and values. Those without a value are left out. @param {Record<string, Content>} values */

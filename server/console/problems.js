@@ -30,7 +30,7 @@ export const countProblems = counts => (status().value?.problemCounts ?? []).fil
 export const hasOtherContract = ({ siloId }) => problems().some(({ kind, siloIds }) => kind === 'PROBLEM_KIND_CONTRACT_CONFLICT' && siloIds.includes(siloId));
 
 /** Whether its subject is a service or an actor type. @param {Problem} problem */
-export const isAboutActors = ({ kind }) => !/^(silo|drain|link|zone|store|expiry|homes) |(questions|address)$/.test(words(kind));
+export const isAboutActors = ({ kind }) => !/^(silo|drain|link|zone|store|tracker|expiry|homes) |(questions|address)$/.test(words(kind));
 
 /** @param {string} type */
 function cancelOnlyMove(type) {
@@ -92,10 +92,11 @@ function problemItem(problem, hasButtons) {
 export function problemsCard(title, some, { hasButtons = true, isWholeKinds = false } = {}) {
   const items = [...groupBy(some, ({ kind, severity }) => `${kind} ${severity}`).values()].map(same => {
     const [{ kind, severity }] = same;
-    const shown = parameter('problems') === String(kind) ? same : same.slice(0, FEW);
+    const name = `all of ${words(kind)} ${words(severity)}`;
+    const shown = parameter(name) ? same : same.slice(0, FEW);
     const left = (isWholeKinds ? countProblems(one => one.kind === kind && one.severity === severity) : same.length) - shown.length;
     return [shown.map(problem => problemItem(problem, hasButtons)), left > 0 && h('li.row.more', {}, note(`And ${number(left)} more of this kind.`),
-      shown !== same && h('button', { onclick: () => setParameters({ problems: String(kind) }) }, 'Show more'))];
+      shown !== same && h('button', { onclick: () => setParameters({ [name]: 'yes' }) }, 'Show more'))];
   });
   return some.length > 0 && card(title, h('ul', {}, items));
 }

@@ -2,13 +2,12 @@
 import { ask } from './answers.js';
 import { inCluster, send } from './api.js';
 import { isLast, isOpen, lacksApproval, loadsOf, nameOf, nounOf, ownerOf, shareLeftOf, targetOf, waitsForApproval } from './cluster.js';
-import { h } from './dom.js';
 import { endpointsTable } from './endpoints.js';
 import { decisionOf, questionOf } from './findings.js';
-import { firstFew, percent, worded, words } from './format.js';
+import { percent, worded, words } from './format.js';
 import { checkbox, whenAnswered } from './parts.js';
 import { sentence } from './reach.js';
-import { isHeavy, sharesTables } from './shares.js';
+import { showPreview } from './shares.js';
 
 /** @typedef {Message<'ControlRolloutResponse'>} Controlled */
 
@@ -44,12 +43,7 @@ function preview(rollout, request) {
   const body = { ...request, version: targetOf(rollout) };
   /** @type {Answer<Controlled> | undefined} */
   const answer = isLast(rollout) ? ask([rollout.number, body], () => send('POST', inCluster(...pathOf(rollout)), body)) : undefined;
-  return answer && whenAnswered(answer, ({ effect, loads, warnings }) => {
-    const staysRejected = loads.some(load => load.standing === 'STANDING_REJECTED' && load.basisPoints);
-    const tone = staysRejected ? 'bad' : loads.some(isHeavy) ? 'warn' : 'busy';
-    return [effect && h(`p.notice.${tone}`, {}, sentence(effect)), sharesTables(loads, rollout, true),
-      firstFew(warnings.map(sentence)).map(text => h('p.notice.warn', {}, text))];
-  });
+  return answer && whenAnswered(answer, shown => showPreview(shown, rollout));
 }
 
 /** @param {Rollout} rollout @returns {Action} */
@@ -83,7 +77,8 @@ const advance = rollout => ({
 const approve = rollout => ({
   ...control(rollout, 'Approve', 'ROLLOUT_ACTION_APPROVE', `The rollout ${
     nextStep(rollout) ? `goes on to ${percent(nextStep(rollout).basisPoints)}` : 'completes'} when this step has its evidence. A finding still stops it.`),
-  awaited: waitsForApproval(rollout), outcome: () => 'The step is approved.', fields: () => endpointsTable(rollout, ENDPOINTS_AT_FIRST),
+  awaited: waitsForApproval(rollout), outcome: () => 'The step is approved.',
+  fields: () => endpointsTable('Endpoints of the step', rollout, ENDPOINTS_AT_FIRST),
 });
 
 /** A finding moves only the actors that the proven silos can carry. A rollback by hand moves the rest. @param {Rollout} rollout an ended one */

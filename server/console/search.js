@@ -1,22 +1,33 @@
 // The rule of all search boxes. An item must match each word of the search, and letter case does not count.
 //
-// A word is exact if it looks like `2.1`, or if some item of the list has it as a name or as a version.
-// An exact word matches a whole name, a version in whole parts, or a whole word of the item's text.
-// Any other word matches a part of a name or of the text.
+// The whole list decides what a word means:
+// - A name, if some item has it as a whole name. It then matches no longer name.
+// - A version, if it looks like `2.1`, or if some item has such a version. It belongs to the type that the search names before it.
+// - `TYPE=VERSION`, if some item has that type.
+// - Any other word matches a part of a name or of the text.
 import { getOrAdd, patternOf } from './format.js';
 import { parameter } from './route.js';
 
 /**
  * @typedef {object} Subject what a search sees of an item
- * @property {{ type: string, version?: string }[]} [types] If the search names some types, only their versions count.
- * @property {string[]} [names] such as that of its service
+ * @property {{ type: string, version?: string }[]} [types]
+ * @property {string[]} [names] such as its id, its zone and its labels
  * @property {string[]} [versions] those that belong to no type, such as the id of a build
  * @property {string} [text]
+ *
+ * @typedef {(text?: string) => boolean} Test
+ *
+ * @typedef {object} Word
+ * @property {Test} fitsName
+ * @property {Test} [fitsText]
+ * @property {Test} [fitsVersion] only a version has it
+ * @property {'whole' | 'part'} [namesType] whether it is the name of a type, or a part of one
  */
 
 const VERSION = /^v?(\d+(?:\.\d+){0,3})([-+].+)?$/;
-const DOTTED_NUMBER = /^v?\d+\.\d+[\w.+-]*(?<!\.)$/;
+const DOTTED_VERSION = /^v?\d+\.\d+.*(?<!\.)$/;
 const NUMBERS_MAX = 4;
+const NUMBERS_OF_WHOLE_VERSION = 3;
 
 /** `v2.01-rc.1` has the parts 2, 1, 0, 0, `-rc` and `.1`. A text that is no version has none. @param {string} text */
 function partsOf(text) {
@@ -36,32 +47,87 @@ function remembered(test) {
   return (text = '') => getOrAdd(results, text, run);
 }
 
-/** Makes a test for whether a version begins with all parts of the word. @param {string} word */
-function versionTest(word) {
+/** @param {Subject} subject @param {Test} test */
+const hasType = ({ types = [] }, test) => types.some(({ type }) => test(type));
+/** @param {Subject} subject @param {Test} test */
+const hasName = (subject, test) => subject.names?.some(test) || hasType(subject, test);
+/** @param {Subject} subject @param {Test} test */
+const hasVersion = ({ types = [], versions = [] }, test) => versions.some(test) || types.some(({ version }) => test(version));
+
+/**
+ * Makes a test for the versions that begin with all parts of the word. But if the list has the version `2.1.0`, that word
+ * does not mean `2.1.0-rc.1` or `2.1.0.5`. Build metadata, as in `2.1.0+abc`, makes no other version.
+ * @param {string} word @param {Subject[]} subjects
+ */
+function versionTest(word, subjects) {
   const { all, written } = partsOf(word);
-  const wanted = all.slice(0, written);
-  return remembered(version => {
+  /** @param {(string | number)[]} wanted @param {(string | number)[]} parts */
+  const begins = (wanted, parts) => wanted.every((part, index) => part === parts[index]);
+
+  const equals = remembered(version => {
     const parts = partsOf(version).all;
-    return written > 0 && wanted.every((part, index) => part === parts[index]);
+    return begins(all, parts) && String(parts[all.length] ?? '+').startsWith('+');
   });
+  if (written >= NUMBERS_OF_WHOLE_VERSION && subjects.some(subject => hasVersion(subject, equals))) return equals;
+  return remembered(version => begins(all.slice(0, written), partsOf(version).all));
 }
 
-/** Dots and hyphens join words, so `2.1` is no word of `10.2.1.5`. @param {string} word */
+/** Dots and hyphens join words, so `orders` is no word of `orders-1`. @param {string} word */
 const wholeWord = word => new RegExp(`(?<!\\w[.-]?)${patternOf(word)}(?![.-]?\\w)`);
 
-/** @param {string} word @param {Subject[]} subjects the whole list */
-function readWord(word, subjects) {
-  const isVersion = versionTest(word);
-  const equals = remembered(name => name === word);
-  const isExact = DOTTED_NUMBER.test(word) || subjects.some(({ types = [], names = [], versions = [] }) => (
-    names.some(equals) || versions.some(isVersion) || types.some(({ type, version }) => equals(type) || isVersion(version))));
+/** @param {string} word */
+const equalTo = word => remembered(name => name === word);
 
-  const pattern = wholeWord(word);
-  /** @param {string} text */
-  const includes = text => text.toLowerCase().includes(word);
-  /** @param {string} text */
-  const hasWhole = text => pattern.test(text.toLowerCase());
-  return { isVersion, isName: isExact ? equals : remembered(includes), isIn: isExact ? hasWhole : includes };
+/** @param {string} word @param {Subject[]} subjects @returns {Word} */
+function readWord(word, subjects) {
+  const equals = equalTo(word);
+  const isName = subjects.some(subject => hasName(subject, equals));
+
+  if (VERSION.test(word)) {
+    // `2` may be a zone and a version, and `10.2.1.5` an address and a version. In doubt, only a word with a dot is a version.
+    const fitsVersion = versionTest(word, subjects);
+    const isVersion = subjects.some(subject => hasVersion(subject, fitsVersion));
+    if (isVersion === isName ? DOTTED_VERSION.test(word) : isVersion) return { fitsName: equals, fitsVersion };
+  }
+
+  const pattern = isName ? wholeWord(word) : new RegExp(patternOf(word));
+  const fitsName = isName ? equals : remembered(name => name.includes(word));
+  /** @type {Word} */
+  const read = { fitsName, fitsText: (text = '') => pattern.test(text.toLowerCase()) };
+  return subjects.some(subject => hasType(subject, fitsName)) ? { ...read, namesType: isName ? 'whole' : 'part' } : read;
+}
+
+/**
+ * Reads `TYPE=VERSION` as two words. A label looks alike, so the list must have the type.
+ * @param {string} word @param {Subject[]} subjects @returns {Word[]}
+ */
+function readPairOrWord(word, subjects) {
+  const [, type = '', version = ''] = /^(.+)=(.+)$/.exec(word) ?? [];
+  const isType = equalTo(type);
+  if (!VERSION.test(version) || !subjects.some(subject => hasType(subject, isType))) return [readWord(word, subjects)];
+  return [{ fitsName: isType, namesType: 'whole' }, { fitsName: () => false, fitsVersion: versionTest(version, subjects) }];
+}
+
+/**
+ * The type that a version at this place belongs to: the last one before it, or else the first one after it.
+ * A short word may be a part of a type by chance, so it counts only if the search has no whole type.
+ * @param {Word[]} words @param {number} place
+ */
+function ownerAt(words, place) {
+  const kind = words.some(word => word.namesType === 'whole') ? 'whole' : 'part';
+  /** @param {Word} word */
+  const isType = word => word.namesType === kind;
+  return words.slice(0, place).findLast(isType) ?? words.find(isType);
+}
+
+/** @param {Word} word @param {Word | undefined} owner the word with the type that a version belongs to @param {Subject} subject */
+function matches({ fitsName, fitsText, fitsVersion }, owner, subject) {
+  if (!fitsVersion) return hasName(subject, fitsName) || fitsText?.(subject.text);
+
+  // The item may have matched the owner by another name, such as that of its service. All its versions count then.
+  const owned = owner && subject.types?.filter(({ type }) => owner.fitsName(type));
+  if (owned?.length) return hasVersion({ types: owned }, fitsVersion);
+  return hasVersion(subject, fitsVersion) || hasName(subject, fitsName);
 }
 
 /**
@@ -69,22 +135,14 @@ function readWord(word, subjects) {
  * @template T @param {T[]} items @param {(item: T) => Subject} subjectOf
  */
 export function searchIn(items, subjectOf) {
-  const typed = searchWords();
-  const subjects = typed.length > 0 ? items.map(subjectOf) : [];
-  const wanted = typed.map(word => readWord(word, subjects));
+  const subjects = isSearching() ? items.map(subjectOf) : [];
+  const words = searchWords().flatMap(word => readPairOrWord(word, subjects));
+  const owners = words.map((_, place) => ownerAt(words, place));
   /** @param {string} type */
-  const isNamed = type => wanted.some(word => word.isName(type));
-
-  /** @param {Subject} subject */
-  function matches({ types = [], names = [], versions = [], text = '' }) {
-    const named = types.filter(({ type }) => isNamed(type));
-    const counted = named.length > 0 ? named : types;
-    return wanted.every(({ isName, isVersion, isIn }) => names.some(isName) || versions.some(isVersion) || isIn(text)
-      || counted.some(({ type, version }) => isName(type) || isVersion(version)));
-  }
+  const isNamed = type => words.some(word => word.namesType && word.fitsName(type));
 
   return {
-    found: typed.length > 0 ? items.filter((_, index) => matches(subjects[index])) : items,
+    found: items.filter((_, item) => words.every((word, place) => matches(word, owners[place], subjects[item]))),
     typesAmong: (/** @type {string[]} */ types) => types.some(isNamed) ? types.filter(isNamed) : types,
   };
 }
@@ -95,3 +153,6 @@ export const isSearching = () => searchWords().length > 0;
 
 /** The words of a text that may be versions, for `Subject.versions`. @param {string} text */
 export const versionsIn = text => text.split(/[^\w.+-]+|\.(?!\w)/);
+
+/** The names by which a search finds a label. One without a value is also found by its key. @param {string} label as `key=value` */
+export const labelNames = label => label.indexOf('=') === label.length - 1 ? [label, label.slice(0, -1)] : [label];

@@ -41,6 +41,7 @@ const FILTERS = {
   service: name => ({ passes: (_, service) => service === name }),
   zone: zone => ({ passes: silo => zoneOf(silo) === zone }),
   state: state => ({ passes: silo => statesOf(silo).includes(state) }),
+  alive: () => ({ passes: isAlive, text: 'living silos' }),
   mainState: state => ({ passes: silo => statesOf(silo)[0] === state, text: `silos whose most urgent state is "${state}"` }),
   build: key => ({ passes: silo => buildsBySilo().get(silo)?.key === key,
     text: `living silos of the build ${buildWith(key)?.name ?? 'that this link names'}` }),

@@ -1,10 +1,14 @@
-// The actions that start a rollout, with their form.
+// The actions that start a rollout, with their form. A rollout takes one service to a build, or some actor types to a version.
 import { askFor } from './answers.js';
-import { versionsByType, wasRolledBack } from './cluster.js';
+import { runningBuilds, services, servicesWith } from './builds.js';
+import { serviceNamed, versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
-import { count, versionKey } from './format.js';
+import { count, versionKey, withVersion } from './format.js';
 import { checkbox, command, field, note, options } from './parts.js';
 import { startedText } from './rollout_actions.js';
+
+/** @typedef {import('./builds.js').Service} Service */
+/** @typedef {import('./builds.js').Build} Build */
 
 /** @type {Record<string, number>} */
 const SECONDS = { w: 604800, d: 86400, h: 3600, min: 60, ms: 0.001, m: 60, sec: 1, s: 1 };
@@ -27,7 +31,10 @@ function writeRollout(form) {
   const types = form.getAll('type').map(String);
   const targetVersion = String(form.get('version') ?? '').trim();
   const steps = String(form.get('steps')).replace(/\s*([,:%])\s*/g, '$1').trim();
-  if (types.length === 0 || !targetVersion) throw new Error('Choose an actor type and name the new version.');
+  if (types.length === 0) throw new Error('Choose a service or an actor type.');
+  if (types.length > 1 && types.some(serviceNamed)) throw new Error('Choose only the service. Its rollout takes all actor types of the build.');
+  if (!targetVersion) throw new Error(serviceNamed(types[0]) ? 'Choose the new build.' : 'Name the new version.');
+
   /** @type {Sent<'Rollout'>} */
   const rollout = {
     actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps ? steps.split(',').map(parseStep) : [],
@@ -38,6 +45,8 @@ function writeRollout(form) {
     flags: { steps, 'whole-build': form.has('wholeBuild'), replace: form.has('replace'),
       'require-comparison': form.has('compare'), 'one-way': form.has('oneWay'), 'on-bad-version': form.has('back') && 'roll_back' } };
 }
+
+// ---- actor types ----
 
 /** @param {string} type */
 const running = type => versionsByType().get(type)?.filter(one => one.silos) ?? [];
@@ -61,21 +70,85 @@ function strictness(type) {
     command('policy update', [type], { mode: 'backward' })];
 }
 
+/** @param {string[]} chosen actor types @param {string} version */
+function versionField(chosen, version) {
+  const offered = chosen.flatMap(running).filter(one => !isCurrent(one) && !wasRolledBack(one.actorType, one.version));
+  const candidates = [...new Set(offered.map(one => one.version))];
+  return [
+    field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
+    h('datalist', { id: 'versions' }, options(candidates)),
+    version && chosen.map(type => [readiness(type, version), strictness(type)]),
+  ];
+}
+
+/** If only services offer a type, its versions change with their builds. @param {string} type */
+function hasOwnRollouts(type) {
+  const offering = servicesWith(type).filter(service => runningBuilds(service).length > 0);
+  return !serviceNamed(type) && (offering.length === 0 || offering.some(service => !service.record));
+}
+
+// ---- services ----
+
+/** @param {Build} build */
+const buildText = ({ name, shownVersion, standing }) => `${withVersion(name, shownVersion)}, ${standing}`;
+
+/** What the operator should know before this build gets a rollout. @param {Service} service @param {Build} build */
+function buildNotes({ record }, { name, standing, silos }) {
+  const warning = {
+    target: `Rollout ${record?.rollout} of this build is open already, and keeps its own steps. To change them, roll it back and start again.`,
+    rejected: 'This build was rejected. The rollout tries it again.',
+  }[standing ?? ''];
+  return [
+    note(`${name} runs on ${count(silos.length, 'silo')}.`),
+    warning && h('p.notice.warn', {}, warning),
+    record?.rollout && standing !== 'target' && h('p.notice.warn', {}, `Rollout ${record.rollout} of another build is open, so you must replace it.`),
+  ];
+}
+
+/**
+ * The tracker accepts only a build that has a silo. The form preselects a new build, but no rejected or earlier one.
+ * @param {Service} service @param {string} chosen
+ */
+function buildField(service, chosen) {
+  const candidates = runningBuilds(service).filter(build => build.standing !== 'current');
+  if (candidates.length === 0) {
+    return h('p.notice.warn', {}, `No silo of ${service.name} has a new build. Start one, and the tracker begins its rollout with the policy's steps.`);
+  }
+
+  const fresh = candidates.filter(({ standing }) => standing === 'target' || standing === 'untried');
+  const build = candidates.find(one => one.name === chosen);
+  return [
+    field('New build', h('select', { name: 'version', key: service.name }, h('option', { value: '' }, 'Choose a build'),
+      candidates.map(one => h('option', { value: one.name, key: one.key, selected: fresh.length === 1 && one === fresh[0] }, buildText(one))))),
+    build && buildNotes(service, build),
+  ];
+}
+
+// ---- the form ----
+
+/** @param {Service[]} guarded */
+function ownersField(guarded) {
+  const owners = [
+    ...guarded.map(service => ({ name: service.name, runs: runningBuilds(service).map(buildText).join('; ') })),
+    ...[...versionsByType().keys()].filter(hasOwnRollouts).map(type => ({ name: type, runs: running(type).map(labelOf).join(', ') })),
+  ];
+  return h('fieldset', {}, h('legend', {}, guarded.length > 0 ? 'A service, or actor types without one' : 'Actor types'),
+    owners.map(({ name, runs }) => h('div.row', { key: name }, checkbox('type', name, { value: name, checked: owners.length === 1 }), note(runs))));
+}
+
 /** @param {FormData} form @param {string} steps @param {boolean} compares */
 function fields(form, steps, compares) {
-  const types = [...versionsByType().keys()];
+  const guarded = services().filter(service => service.record);
   const chosen = form.getAll('type').map(String);
-  const version = String(form.get('version') ?? '').trim();
-  const candidates = [...new Set(chosen.flatMap(running).filter(one => !isCurrent(one) && !wasRolledBack(one.actorType, one.version)).map(one => one.version))];
+  const service = guarded.find(({ name }) => chosen.includes(name));
+  const target = String(form.get('version') ?? '').trim();
   return [
-    h('fieldset', {}, h('legend', {}, 'Actor types'), types.map(type => h('div.row', { key: type },
-      checkbox('type', type, { value: type, checked: types.length === 1 }), note(running(type).map(labelOf).join(', '))))),
-    field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
-    h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => [readiness(type, version), strictness(type)]),
+    ownersField(guarded),
+    service ? buildField(service, target) : versionField(chosen, target),
     field('Steps (5%:1h means 5% of the actors for an hour, 5%:approval until you approve, and 5% for 2 minutes)', h('input', { name: 'steps', value: steps })),
     note('If you leave the steps or a box empty, the policy decides.'),
-    h('div', {}, checkbox('wholeBuild', 'Whole build: take along each type that the new silos change'),
-      checkbox('replace', 'Replace the open rollout of these types'),
+    h('div', {}, !service && checkbox('wholeBuild', 'Whole build: take along each type that the new silos change'),
+      checkbox('replace', 'Replace the open rollout'),
       checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
       checkbox('back', 'Roll back a bad version, even if the policy says to freeze the rollout'),
       checkbox('oneWay', 'Start even if the old version cannot read the new states')),

@@ -6,7 +6,7 @@ import { emptyList } from './empty.js';
 import { byName, number, words } from './format.js';
 import { askedFor, badge, callerList, command, heading, note, search, table, typeLink, versionChip, versionState } from './parts.js';
 import { to } from './route.js';
-import { searchIn, versionsIn } from './search.js';
+import { labelNames, searchIn, versionsIn } from './search.js';
 
 /** @param {Message<'ActorTypeVersion'>} entry */
 function cellsOf(entry) {
@@ -18,15 +18,15 @@ function cellsOf(entry) {
     callerList(callers) || note('nobody asked for this version')];
 }
 
-/** The search finds a caller by these words. @param {Message<'Caller'>} caller */
-const wordsOfCaller = ({ name = 'unnamed', labels = [], unserved }) => [name, ...labels, words(unserved)];
+/** @param {Message<'Caller'>} caller */
+const namesOfCaller = ({ name = 'unnamed', labels }) => [name, ...labels.flatMap(labelNames)];
 
 /** @param {Message<'ActorTypeVersion'>} entry @returns {import('./search.js').Subject} */
 const subjectOf = entry => ({
   types: [{ type: entry.actorType ?? '', version: entry.version }],
-  names: servicesWith(entry.actorType).flatMap(searchNames),
+  names: [...servicesWith(entry.actorType).flatMap(searchNames), ...entry.callers.flatMap(namesOfCaller)],
   versions: versionsIn(entry.range ?? ''),
-  text: [!entry.version && askedFor(entry), ...entry.callers.flatMap(wordsOfCaller)].filter(Boolean).join(' '),
+  text: [!entry.version && askedFor(entry), ...entry.callers.map(caller => words(caller.unserved))].filter(Boolean).join(' '),
 });
 
 export function callersView() {

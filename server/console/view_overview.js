@@ -34,7 +34,7 @@ export function overview() {
     heading('Overview', note(`${count(livingSilos().length, 'living silo')} · ${count(servedTypes().length, 'actor type')}`)),
     problemsCard('Needs attention', problems().filter(needsAttention), { isWholeKinds: true })
       || (connection.state === 'live' && !status().error && h('p.notice.good', {}, 'Nothing needs attention.')),
-    open.length > 0 && card('Open rollouts', h('ul.bars', {}, open.map(rolloutSummary))),
+    open.length > 0 && card('Open rollouts', h('ul.bars', {}, open.map(rollout => rolloutSummary(rollout)))),
     silos().length === 0 ? emptyCluster() : [runningServices(), zonesCard()],
     trackersCard(),
     problemsCard('Good to know', problems().filter(problem => !needsAttention(problem)), { isWholeKinds: true }),

@@ -3,15 +3,15 @@ import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
 import {
   basisPointsOf, controlOf, crashList, isLast, isOpen, isStopped, loadsOf, moreTypes, nounOf, progressOf, realShareOf, rollouts, targetOf,
-  unprovenProblemOf,
+  warningsOf,
 } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { endpointsOf, endpointsTable, unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
-import { countsVotes, decisionOf, failedWords, questionOf } from './findings.js';
+import { countsVotes, decisionOf, failedWords, questionOf, suspicionsOf } from './findings.js';
 import { byName, count, number, percent, time, worded, words } from './format.js';
-import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
+import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, warningNotices, whenAnswered } from './parts.js';
 import { advice, sentence } from './reach.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
 import { cutsOffCallers, rolloutActions } from './rollout_actions.js';
@@ -20,7 +20,7 @@ import { silosCard } from './rollout_silos.js';
 import { parameter, to } from './route.js';
 import { sharesTables } from './shares.js';
 import { inWords } from './view_audit.js';
-import { endNotes, ifWorse, notices, silosText, waitText } from './view_rollouts.js';
+import { endNotes, ifWorse, silosText, waitText } from './view_rollouts.js';
 
 const ENDPOINTS_AT_FIRST = 10;
 
@@ -44,7 +44,8 @@ function headline(rollout) {
     return h('div.notice.bad.headline', {}, h('h2', {}, what, causeOf(rollout)), h('p', {}, decisionOf(rollout),
       findingKindOf(rollout.decision?.verdict)?.badCalls && !rollout.reason && !countsVotes(rollout.decision)
         && worded(rollout, ' These are only the last calls before the stop.'),
-      isOpen(rollout) && (questionOf(rollout) || waysOutOf(rollout))));
+      isOpen(rollout) && (questionOf(rollout) || waysOutOf(rollout)),
+      rollout.undone && ` Nothing was found against the ${nounOf(rollout)}, so it may be deployed again.`));
   }
   if (isOpen(rollout)) {
     return h('div.notice.busy.headline', {}, h('h2', {}, `Step ${(rollout.step ?? 0) + 1} of ${rollout.steps.length}`),
@@ -58,11 +59,15 @@ function headline(rollout) {
 /** A rollback moves only the actors that other silos can take, so the page says how many are left. @param {Rollout} rollout */
 function actorsLeft(rollout) {
   const share = rollout.state === 'ROLLOUT_STATE_ROLLED_BACK' ? realShareOf(rollout) : undefined;
-  if (!share) return undefined;
-  const problem = unprovenProblemOf(rollout);
-  return h('div.notice.bad.headline', {}, h('h2', {}, `${percent(share)} of the ${worded(rollout, 'actors')} are still on ${rollout.targetVersion}`),
-    problem?.text && h('p', {}, sentence(problem.text)));
+  return Boolean(share)
+    && h('div.notice.bad.headline', {}, h('h2', {}, `${percent(share)} of the ${worded(rollout, 'actors')} are still on ${rollout.targetVersion}`));
 }
+
+/** The tracker's warnings are about the present, so a rollout that a later one has followed gets them only after a rollback. @param {Rollout} rollout */
+const notices = rollout => warningNotices([
+  ...isOpen(rollout) ? suspicionsOf(rollout) : [],
+  ...isLast(rollout) || isStopped(rollout) ? warningsOf(rollout).map(sentence) : [],
+]);
 
 /** @param {Rollout} rollout */
 const sharesCard = rollout => isLast(rollout) && loadsOf(rollout).length > 0
@@ -167,8 +172,8 @@ export function rolloutView() {
   return [
     h('div.row.heading', {}, row(h('h1', {}, rollout.service ? serviceLink(rollout.service) : typeLink(first.actorType), ', ',
       fromTo(rollout, first, sideColours(rollout, first)), moreTypes(rollout)), note(`Rollout ${wanted}`), badges(rollout)), buttons(rolloutActions(rollout))),
-    h('section.card', {}, headline(rollout), actorsLeft(rollout), isOpen(rollout) && notices(rollout), steps(rollout), figures(rollout)),
-    endpointsOf(rollout).length > 0 && card('Endpoints', endpointsTable(rollout, ENDPOINTS_AT_FIRST),
+    h('section.card', {}, headline(rollout), actorsLeft(rollout), notices(rollout), steps(rollout), figures(rollout)),
+    endpointsOf(rollout).length > 0 && card('Endpoints', endpointsTable('Endpoints', rollout, ENDPOINTS_AT_FIRST),
       rollout.acceptedFindings.map(({ text }) => note(`Accepted for this release: ${text}.`))),
     testersCard(rollout),
     sharesCard(rollout),

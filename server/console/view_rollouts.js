@@ -8,7 +8,7 @@ import { unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
 import { countsVotes, crashesOf, decisionOf, failedWords, questionOf, shareOf, suspicionsOf } from './findings.js';
 import { count, duration, firstFew, number, percent, stepsText, time, worded, words } from './format.js';
-import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
+import { badge, card, command, facts, heading, note, row, siloLink, table, warningNotices } from './parts.js';
 import { problems } from './problems.js';
 import { advice, sentence } from './reach.js';
 import { badges, release, steps } from './release.js';
@@ -37,9 +37,8 @@ export function silosText(rollout) {
   return `${number(targetSilos)} eligible, and ${stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(targetSilosNeeded)}`;
 }
 
-/** Suspicions, and versions that lack silos. @param {Rollout} rollout an open one */
-export const notices = rollout => [...suspicionsOf(rollout), ...firstFew(warningsOf(rollout).map(sentence))]
-  .map(text => h('p.notice.warn', {}, text));
+/** Suspicions, and the tracker's first warnings. @param {Rollout} rollout an open one */
+const notices = rollout => warningNotices([...suspicionsOf(rollout), ...firstFew(warningsOf(rollout).map(sentence))]);
 
 /** @param {Rollout} rollout */
 export function openRollout(rollout) {
@@ -95,8 +94,8 @@ function policySteps() {
 }
 
 /** @param {Rollout[]} ended */
-export const endedRollouts = ended => h('div.stacked', {}, table('Ended rollouts', ['Release', 'Ended', 'Result'],
-  ended.map(rollout => [release(rollout), time(rollout.changedAt), result(rollout)])));
+export const endedRollouts = ended => table('Ended rollouts', ['Release', 'Ended', 'Result'],
+  ended.map(rollout => [release(rollout), time(rollout.changedAt), result(rollout)]));
 
 export function rolloutsView() {
   const open = rollouts().filter(isOpen);

@@ -1,11 +1,11 @@
 // The page of a service: its problems, its builds and silos with their recent calls, and its releases.
 import { rejectBuild, skipSteps, withdrawSkip } from './build_actions.js';
-import { services } from './builds.js';
+import { runningBuilds, services } from './builds.js';
 import { isOpen, lastRolloutOfService, rollouts } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { age, count, time, worded } from './format.js';
-import { badge, card, chip, command, heading, note, row, table, versionNote } from './parts.js';
+import { buildLabel, card, chip, command, heading, note, row, table } from './parts.js';
 import { isAboutActors, problems, problemsCard } from './problems.js';
 import { callsOf, hasCalls, showCalls, worstFirst } from './recent_calls.js';
 import { tryBuild } from './rollout_actions.js';
@@ -14,7 +14,7 @@ import { shareMeter } from './shares.js';
 import { tiles } from './tiles.js';
 import { policyCard } from './type_policy.js';
 import { endedRollouts, openRollout } from './view_rollouts.js';
-import { loadText, runningBuilds, runsSince, typeLinks } from './view_services.js';
+import { loadText, runsSince, typeLinks } from './view_services.js';
 
 /** @typedef {import('./builds.js').Service} Service */
 /** @typedef {import('./builds.js').Build} Build */
@@ -35,7 +35,7 @@ function buildsCard(service, hasOpenRollout) {
   const isCalled = hasCalls(callsOf(service.silos));
   const runningFirst = builds.toSorted((a, b) => Number(b.silos.length > 0) - Number(a.silos.length > 0));
   const rows = (builds.length > FEW ? runningFirst : builds).map(build => [
-    row(chip(build.colour, build.name), versionNote(build.shownVersion), build.standing && badge(build.standing)),
+    row(buildLabel(build)),
     ...record ? [shareMeter(build.basisPoints)] : [],
     h('a', { href: to('silos', { service: name, build: build.key }) }, count(build.silos.length, 'silo')),
     ...isCalled ? [build.silos.length > 0 && showCalls(callsOf(build.silos))] : [],

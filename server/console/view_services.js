@@ -1,5 +1,5 @@
 // The list of services, each with a bar of its builds. The overview shows it too.
-import { searchNames, services, versionOf } from './builds.js';
+import { runningBuilds, searchNames, services, versionOf } from './builds.js';
 import { lastRolloutOfService, statesOf } from './cluster.js';
 import { h } from './dom.js';
 import { emptyList } from './empty.js';
@@ -31,9 +31,6 @@ export function loadText(members) {
 /** When the oldest silo of the build registered. @param {Build} build */
 export const runsSince = build => new Date(Math.min(...build.silos.map(silo => Date.parse(silo.registeredAt ?? '')))).toJSON();
 
-/** @param {Service} service */
-export const runningBuilds = service => service.builds.filter(build => build.silos.length > 0);
-
 /** The tracker knows no shares for a guessed service, so its silos count instead. @param {string} service @param {Build} build */
 function buildPart(service, build) {
   const { key, name, shownVersion, silos, colour, standing, basisPoints } = build;
@@ -54,7 +51,7 @@ const livingOf = service => service.builds.flatMap(build => build.silos);
 function serviceItem(service) {
   const [living, builds] = [livingOf(service), runningBuilds(service)];
   const special = [...groupBy(living.flatMap(statesOf).filter(state => state !== 'active'), state => state)].map(([state, { length }]) => (
-    h(`a.badge.${toneOf(state)}`, { href: to('silos', { service: service.name, state }) }, `${number(length)} ${state}`)));
+    h(`a.badge.${toneOf(state)}`, { href: to('silos', { service: service.name, state, alive: 'yes' }) }, `${number(length)} ${state}`)));
   return h('li', { key: service.key },
     h('div', {}, row(h('h3', {}, serviceLink(service.name)), special), note(loadText(living))),
     h('div', {}, builds.length > 0 ? bar(builds.slice(0, FEW).map(build => buildPart(service.name, build))) : note('No silo runs.'),
@@ -75,10 +72,9 @@ export function runningServices() {
 
 /** @param {Service} service @returns {import('./search.js').Subject} */
 const subjectOf = service => ({
-  types: service.types.flatMap(type => service.builds.map(({ silos: [silo], shownVersion }) => (
-    { type, version: silo ? versionOf(silo, type) : shownVersion }))),
-  names: searchNames(service),
-  versions: service.builds.map(build => build.name),
+  types: service.types.flatMap(type => [{ type }, ...runningBuilds(service).map(({ silos: [silo] }) => ({ type, version: versionOf(silo, type) }))]),
+  names: [...searchNames(service), ...service.record ? service.builds.map(build => build.name) : []],
+  versions: service.builds.flatMap(build => [build.name, build.shownVersion ?? '']),
   text: service.builds.map(build => build.name).join(' '),
 });
 

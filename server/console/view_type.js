@@ -2,14 +2,14 @@
 import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
 import { searchNames, services, servicesWith, versionOf } from './builds.js';
-import { crashList, derived, homedTypes, isAlive, isOpen, lastRollout, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
+import { crashList, derived, homedTypes, isAlive, isOpen, presentRollouts, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
 import { h } from './dom.js';
 import { emptyList } from './empty.js';
 import { crashesOf } from './findings.js';
 import { byName, count, groupBy, HOUR_MS, isWithin, number, versionKey, words } from './format.js';
 import {
   askedFor, badge, card, colourOf, command, emptyReason, heading, livingVersions, note, row, search, serviceLink, table, typeLink,
-  versionChip, versionState, whenAnswered, withLabels,
+  versionChip, versionState, warningNotices, whenAnswered, withLabels,
 } from './parts.js';
 import { rolloutSummary } from './release.js';
 import { parameter, to } from './route.js';
@@ -51,10 +51,12 @@ function unservedNotice(type) {
 }
 
 /** @param {string} type */
-function rolloutCard(type) {
-  const rollout = lastRollout(type);
-  return rollout && h('section.card', {}, h('h2', {}, isOpen(rollout) ? 'Open rollout' : 'Last rollout'), h('ul.bars', {}, rolloutSummary(rollout)),
-    crashesOf(rollout) && h('p.notice.warn', {}, crashesOf(rollout)));
+function rolloutsCard(type) {
+  const shown = presentRollouts(type);
+  if (shown.length === 0) return undefined;
+  const title = isOpen(shown[0]) ? 'Open rollout' : 'Last rollout';
+  return card(shown.length > 1 ? `${title}s` : title, h('ul.bars', {}, shown.map(rollout => rolloutSummary(rollout, type))),
+    warningNotices(shown.map(crashesOf).filter(Boolean)));
 }
 
 /** @param {string} type */
@@ -91,8 +93,8 @@ function trafficCard(type) {
 
 /** Living silos by version, and those that ended in the last hour. @param {string} type */
 function silosCard(type) {
-  const rollout = lastRollout(type);
-  const crashes = groupBy(rollout ? crashList(rollout).filter(crash => isOpen(rollout) || isWithin(HOUR_MS, crash.time)) : [], crash => crash.siloId);
+  const recent = presentRollouts(type).flatMap(rollout => crashList(rollout).filter(crash => isOpen(rollout) || isWithin(HOUR_MS, crash.time)));
+  const crashes = groupBy(recent, crash => crash.siloId);
   const members = silos().filter(silo => versionOf(silo, type) && (isAlive(silo) || isWithin(HOUR_MS, silo.deadSince)));
   const sides = [...groupBy(members, silo => versionKey(versionOf(silo, type) ?? ''))].sort(([a], [b]) => byName(a, b)).map(([key, same]) => {
     const version = versionOf(same[0], type) ?? '';
@@ -112,7 +114,7 @@ export function typeView() {
   return [
     heading([type, ' ', isHomed && badge('has homes')], servicesOf(type).length > 0 && row(note('Served by'), servicesOf(type), note('·')),
       h('a', { href: to('actor', { type }) }, 'Find one of its actors'), note('·'), h('a', { href: to('audit', { type }) }, 'Its history')),
-    unservedNotice(type), rolloutCard(type),
+    unservedNotice(type), rolloutsCard(type),
     h('div.columns', {}, versionsCard(type), callersCard(type)),
     trafficCard(type), silosCard(type), isHomed && homesCard(type), policyCard(type, isHomed),
   ];
@@ -122,9 +124,9 @@ export function typeView() {
 function summaryCells(type) {
   const callers = callersOf(type);
   const unserved = unservedOf(type).length;
-  const rollout = lastRollout(type);
+  const states = new Set(presentRollouts(type).filter(isOpen).map(rollout => `rollout ${words(rollout.state)}`));
   return [row(typeLink(type), homedTypes().includes(type) && badge('has homes')), row(servicesOf(type)),
-    row(offeredVersions(type).reverse().map(one => versionChip(type, one.version)), rollout && isOpen(rollout) && badge(`rollout ${words(rollout.state)}`)),
+    row(offeredVersions(type).reverse().map(one => versionChip(type, one.version)), [...states].map(badge)),
     number(offeredVersions(type).reduce((sum, one) => sum + (one.silos ?? 0), 0)),
     row(number(new Set(callers.map(caller => caller.name)).size), unserved > 0 && h('span.badge.bad', {}, `${count(unserved, 'gets', 'get')} no silo`))];
 }

@@ -62,11 +62,28 @@ export async function inspect(page, name) {
   await assertFits(page, name);
 }
 
-/** Writes a screenshot at the width of a phone. The page must fit. */
+/** Runs in the page. Returns the texts and controls that a reader could see only after scrolling sideways, or not at all. */
+function findOutOfSight() {
+  const isControlOrText = element => element.matches('button, input, select')
+    || [...element.childNodes].some(node => node instanceof Text && node.data.trim());
+  return [...document.querySelectorAll('header *, main *')]
+    .filter(element => isControlOrText(element) && element.checkVisibility() && !element.closest('.unseen, .skip, option'))
+    .filter(element => {
+      const { left, right } = element.getBoundingClientRect();
+      const frame = element.closest('.scroll, fieldset, .card, dialog, body').getBoundingClientRect();
+      const isCutOff = getComputedStyle(element).overflowX === 'hidden' && element.scrollWidth > element.clientWidth;
+      return left < frame.left - 1 || right > frame.right + 1 || isCutOff;
+    })
+    .map(element => element.outerHTML.slice(0, 200));
+}
+
+/** Writes a screenshot at the width of a phone. All that the page shows must be in sight. */
 export async function inspectOnPhone(page, name) {
   await page.setViewportSize(PHONE);
+  await page.evaluate(() => new Promise(resolve => requestAnimationFrame(() => requestAnimationFrame(resolve))));
   await page.screenshot({ path: join(ROOT, `build/console/${name}-phone.png`), fullPage: true, caret: 'initial' });
   await assertFits(page, name);
+  assert.deepEqual(await page.evaluate(findOutOfSight), [], `${name} has parts out of sight`);
   await page.setViewportSize(WINDOW.viewport);
 }
 

@@ -41,7 +41,7 @@ async function round(browser, tracker) {
     'first view: matrix': await firstView('#silos', '.matrix'),
     'a change shows': await timed(() => schedule('SCHEDULING_CORDONED'), '.matrix .held'),
     'a frame of scrolling': await page.evaluate(scroll),
-    'a search': await timed(() => page.locator('[type=search]').fill('silo-99'), '[title=silo-999]'),
+    'a search': await timed(() => page.locator('[type=search]').fill('lo-99'), '[title=silo-999]'),
   };
   await page.close();
   return times;

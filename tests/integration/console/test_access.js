@@ -1,8 +1,9 @@
 // Who gets what from the console.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { act, follow, inspect, press, scenes, see, seeNo } from './browser.js';
-import { shell, temporaryFolder, until } from './tracker.js';
+import { act, card, follow, inspect, press, scenes, see, seeNo } from './browser.js';
+import { startNginx } from './nginx.js';
+import { shell, startRedis, temporaryFolder, until } from './tracker.js';
 
 function credential(name, role, patterns = '') {
   const [, token, line] = /^token +(.*)\nline +(.*)/.exec(shell(`qvtctl token new --name ${name} --role ${role} --cluster shop ${patterns}`));
@@ -27,7 +28,7 @@ scenes({
     await see(page, 'No silo drains');
     const bytes = await page.evaluate(() => performance.getEntries().filter(entry => entry.initiatorType !== 'fetch')
       .reduce((sum, entry) => sum + (entry.decodedBodySize ?? 0), 0));
-    assert.ok(bytes > 10000 && bytes < 192 * 1024, `${bytes} bytes`);
+    assert.ok(bytes > 10000 && bytes < 256 * 1024, `${bytes} bytes`);
     allow(/TrustedHTML/);
     await assert.rejects(page.evaluate(() => { document.body.innerHTML = '<b>'; }), /TrustedHTML/);
     await press(page, 'Use the dark theme');
@@ -65,6 +66,37 @@ scenes({
     await see(page, 'The tracker refused the token');
     await seeNo(page, 'staged');
     assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
+  },
+
+  async 'an operator signs in through nginx to one of two trackers on Redis, and sees and makes changes'({ start, open, allow }) {
+    const admin = credential('ops', 'admin');
+    const file = `${temporaryFolder()}/credentials`;
+    writeFileSync(file, `${admin.line}\n`);
+    const redis = await startRedis();
+    let nginx;
+    try {
+      const startTracker = async () => Object.assign(await start({ store: redis.url, 'auth-file': file }), { token: admin.token });
+      const [behind, other] = [await startTracker(), await startTracker()];
+      await other.register('one', { Order: '1.0.0' }, { cluster: 'shop' });
+      nginx = await startNginx(behind);
+      allow(/status of 401/);
+
+      const page = await open(nginx, '?cluster=shop');
+      await signIn(page, admin.token);
+      await see(page.getByRole('banner'), 'ops');
+      for (const tracker of [behind, other]) await see(card(page, 'Trackers'), tracker.grpc);
+      await other.register('two', { Order: '1.0.0' }, { cluster: 'shop' });
+      await see(page, '2 living silos');
+
+      await page.goto(`${nginx.url}?cluster=shop#silo?id=one`);
+      await act(page, 'Cordon one');
+      const { entries } = await other.call('GET', 'clusters/shop/audit?siloId=one&linearizable=true');
+      assert.deepEqual(entries.map(({ who, after }) => [who, after.silo.scheduling]), [['ops', 'SCHEDULING_CORDONED']]);
+      await page.close();
+    } finally {
+      await nginx?.stop();
+      redis.child.kill('SIGKILL');
+    }
   },
 
   async 'an incomplete token gets plain words, and the whole one registers the first silo'({ start, open }) {

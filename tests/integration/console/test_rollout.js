@@ -58,6 +58,10 @@ scenes({
     let report = 0;
     await until(() => tracker.call('POST', 'actor-types/shop/proxies', { proxyId: 1, report: ++report, silos, votedRollout: 1, endpoints })
       .then(() => card(page, 'Endpoints').getByText('30 hung or failed').isVisible()));
+
+    const advice = /^If that endpoint is meant to be so slow, run `(qvtctl policy update shop .*)` before the next rollout/;
+    tracker.run(advice.exec(await page.getByText(advice).textContent())[1]);
+    assert.deepEqual((await tracker.call('GET', 'actor-types/shop/policy')).policy.rollout.tolerate.endpoints, ['GET /pay']);
   },
 
   async 'the page follows a release live, says why it was stopped, and outlasts the tracker'({ start, open, allow }) {

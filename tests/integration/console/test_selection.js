@@ -56,6 +56,46 @@ scenes({
     });
   },
 
+  async 'a version belongs to the type beside it, and not to a build id or a label'({ start, open }) {
+    const tracker = await start();
+    await tracker.register('wanted', { OrderActor: '2.1.0', Cart: '1.4.0' });
+    await tracker.register('hotfix', { OrderActor: '2.1.0+abc' });
+    await tracker.register('swapped', { OrderActor: '1.4.0', Cart: '2.1.0' }, { zoneId: 'eu' });
+    await tracker.register('built', { OrderActor: '2.0.0', Queue: '3.0.0' }, { service: 'shop', buildId: '2.1.0', zoneId: 'eu-north' });
+    await tracker.register('labeled', { OrderActor: '2.0.0' }, { labels: { release: '2.1.0', '2.1.0': '', OrderActor: '2.1.0' } });
+    await tracker.register('early', { OrderActor: '2.1.0-rc.1' });
+    await tracker.register('wrapped', { web: '0' }, { service: 'web', buildId: '2.1.0', address: '10.2.1.5' });
+    const page = await open(tracker, '#silos');
+    await searchAll(page, page.locator('.matrix tbody th'), {
+      'OrderActor 2.1.0': ['wanted', 'hotfix'], 'OrderActor=2.1.0': ['wanted', 'hotfix'], '2.1.0 OrderActor': ['wanted', 'hotfix'],
+      'orderactor=v2.1': ['wanted', 'hotfix', 'early'], 'OrderActor=2.1.0-rc.1': ['early'], 'OrderActor=2': ['wanted', 'hotfix', 'early', 'built', 'labeled'],
+      'OrderActor 2.1.0 Cart 1.4': ['wanted'], 'OrderActor=1.4.0 Cart=2.1.0': ['swapped'], 'OrderActor ue 2.1.0': [], 'OrderActor=9.0.0': [],
+      'release=2.1.0': ['labeled'], 'shop 2.1.0': ['built'], 'web 2.1.0': ['wrapped'], 'web 10.2.1.5': ['wrapped'],
+    });
+
+    await page.getByRole('searchbox').fill('OrderActor=2.1.0');
+    await press(page, 'May I stop these?');
+    await see(page, /qvtctl silo can-stop (wanted hotfix|hotfix wanted) --endpoint/);
+  },
+
+  async 'a whole id, zone, label, build or state finds no longer one'({ start, open }) {
+    const tracker = await start();
+    const order = { Order: '1.0.0' };
+    await tracker.register('orders-1', order, { zoneId: 'eu-west', labels: { gpu: 'a10', spot: '' }, buildId: 'abc' });
+    await tracker.register('orders-10', order, { zoneId: 'eu-west-2', labels: { gpu: 'a100', region: 'eu-west', spotty: 'yes' }, buildId: 'abcd' });
+    await tracker.register('eu-west-old', order, { zoneId: '1', labels: { peer: 'orders-1', mode: 'cordoned-soon' } });
+    tracker.run('qvtctl silo cordon orders-1 && qvtctl find Order --caller shop && qvtctl find Order --version 1.0.0 --caller shop-2');
+    const page = await open(tracker, '#silos');
+    await searchAll(page, page.locator('.matrix tbody th'), {
+      'orders-1': ['orders-1'], 'ORDERS-10': ['orders-10'], 'eu-west': ['orders-1'], 'eu-west-2': ['orders-10'], 'gpu=a10': ['orders-1'],
+      spot: ['orders-1'], abc: ['orders-1'], cordoned: ['orders-1'], 'Order 1': ['eu-west-old'], 'Order=1': ['orders-1', 'orders-10', 'eu-west-old'],
+      'orders-': ['orders-1', 'orders-10', 'eu-west-old'], 'gpu=a1': ['orders-1', 'orders-10'], gpu: ['orders-1', 'orders-10'],
+    });
+
+    await follow(page, 'Callers');
+    await searchAll(page, page.locator('td:nth-child(2)'), { 'shop-2': ['1.0.0'], 'Order=1.0.0': ['1.0.0'] });
+  },
+
   async 'the searches for services, types, callers and audit entries follow the same rule'({ start, open }) {
     const tracker = await start();
     await fillLookalikes(tracker);

@@ -2,13 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { act, card, follow, inspect, press, scenes, see, seeNo } from './browser.js';
-import { freePort, startProgram, temporaryFolder, Tracker, until } from './tracker.js';
-
-async function startRedis() {
-  const port = await freePort();
-  const flags = ['--bind', '127.0.0.1', '--port', port, '--appendonly', 'yes', '--dir', temporaryFolder()];
-  return { ...await startProgram('redis-server', flags, /ready to accept/i), url: `redis://127.0.0.1:${port}` };
-}
+import { startRedis, temporaryFolder, Tracker, until } from './tracker.js';
 
 const rowsAre = (page, ids) => until(async () => (await page.locator('.matrix tbody th').allTextContents()).join() === ids.join());
 
@@ -242,9 +236,12 @@ scenes({
       const page = await open(tracker);
       const rowOf = ({ grpc }) => card(page, 'Trackers').getByRole('row', { name: grpc });
       await see(rowOf(crashing), /\d+ s ago/);
+      await see(page, 'Nothing needs attention');
 
       crashing.child.kill('SIGKILL');
       await see(rowOf(crashing), 'silent');
+      await see(card(page, 'Needs attention'), crashing.grpc);
+      await seeNo(page, 'Nothing needs attention');
       assert.doesNotMatch(await rowOf(tracker).textContent(), /silent/);
       await inspect(page, 'trackers');
     } finally {

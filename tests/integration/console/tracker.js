@@ -52,6 +52,12 @@ export async function startProgram(name, args, ready) {
   return { child, stop, match: ready.exec(output) };
 }
 
+export async function startRedis() {
+  const port = await freePort();
+  const flags = ['--bind', '127.0.0.1', '--port', port, '--appendonly', 'yes', '--dir', temporaryFolder()];
+  return { ...await startProgram('redis-server', flags, /ready to accept/i), url: `redis://127.0.0.1:${port}` };
+}
+
 /** All calls take 16 to 32 ms. */
 export const calls = (actorType, version, ok, failed = 0) => ({ actorType, version, ok, failed, latencyBuckets: [0, 0, 0, 0, 0, ok + failed] });
 
