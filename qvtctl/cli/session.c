@@ -188,6 +188,12 @@ bool session_may_ask_another(const qvt_error *error)
     return session_is_unreachable(error->status) || refusal_of(error) == REFUSAL_OF_ENDPOINT;
 }
 
+/* libqvt tries again after its token was revoked, but a session reads its token only once. */
+bool session_is_refused(const qvt_error *error)
+{
+    return refusal_is_final(error) || (error->status == QVT_UNAUTHENTICATED && error->reason != NULL);
+}
+
 size_t session_reconnect_burst(const struct session *session, size_t channel)
 {
     return reconnect_burst(channel_address_count(session->channels[channel]));

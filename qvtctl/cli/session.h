@@ -53,6 +53,9 @@ bool session_is_unreachable(qvt_status status);
 /* Whether a call failed because its tracker is unavailable or silent, or is no tracker. Another one may answer it. */
 bool session_may_ask_another(const qvt_error *error);
 
+/* Whether a tracker has refused the token or the request, so that the session need not try again. */
+bool session_is_refused(const qvt_error *error);
+
 /* How often the channel may reconnect without a wait, if it has not done so for a while. */
 size_t session_reconnect_burst(const struct session *session, size_t channel);
 

@@ -1,8 +1,11 @@
 /* qvtctl watch: opens a Watch stream, and prints each message as it comes.
  *
- * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. If the
- * tracker fails, is silent or is cut from its store, the watch resumes on a new connection to the next endpoint. If
- * all trackers fail in a row, qvtctl reports the last error. */
+ * If the tracker fails, is silent or is cut from its store, the watch goes to the next endpoint, and resumes after the
+ * last position that it has printed. A walk has no position until its end, so qvtctl prints it only then. If no tracker
+ * works, the watch keeps trying at the pace of rules/reconnect_pace.h.
+ *
+ * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. It fails if no
+ * tracker answers at the start, or if a tracker refuses the token or the request. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,8 +13,10 @@
 
 #include <uv.h>
 
+#include "base/encode.h"
 #include "base/minmax.h"
 #include "base/stop_signal.h"
+#include "base/wire.h"
 #include "qvtctl/cli/ask.h"
 #include "qvtctl/cli/output/json.h"
 #include "qvtctl/cli/output/output.h"
@@ -212,30 +217,62 @@ enum { FIRST_MESSAGE_MS = 2000, SILENCE_MS = 6000, CUT_MS = 1000 };
 /* After this time, a channel knows whether its look-up is slow. */
 enum { LOOKUP_MS = NET_LOOKUP_SLOW_MS + 100 };
 
+/* A tracker that lags behind Redis for this long refuses to resume a watch. So if it still begins a walk in the past,
+ * the store has really lost changes. */
+enum { CATCH_UP_MS = 2500 };
+
 struct watch {
     struct session session;
     const struct options *options;
     qvt_rpc_client_call *call; /* NULL: the call has ended */
     uv_signal_t signals[2];
+    uv_timer_t timer; /* says when to leave the tracker, or ends the pause between two calls */
     watch_request *request;
     position_message position; /* the last one that came */
     char store_id[QVT_STORE_ID_MAX + 1];
-    uv_timer_t leave;
-    bool is_cut;       /* the tracker of this call is cut from its store */
-    bool is_left;      /* the watch has left the tracker of this call */
-    bool has_received; /* some tracker has sent a message */
-    size_t failures;   /* how many calls in a row have failed */
     uint32_t shown;
     bool is_stopped;
     enum exit_code code;
+
+    /* Of this call. */
+    struct buf walk;          /* the messages of a walk that has not ended, each as a field */
+    bool is_served;           /* the tracker has sent a position */
+    bool is_cut;              /* the tracker is cut from its store */
+    const char *left_because; /* follows the endpoint in a sentence; NULL: the watch has not left the tracker */
+
+    /* Of the search for a tracker that works. */
+    bool has_begun;          /* some tracker has sent a message */
+    size_t first_failures;   /* how many calls have failed before that */
+    size_t ended_calls;      /* how many calls have ended since a tracker last worked */
+    int64_t behind_since_ms; /* when a tracker first turned out to lack the position; 0: none has */
+    bool is_waiting;         /* qvtctl has said that no tracker works */
 };
+
+static qvt_rpc_channel *current_channel(const struct watch *watch)
+{
+    return watch->session.channels[watch->session.current];
+}
+
+static void start_timer(struct watch *watch, uv_timer_cb on_due, int64_t delay_ms)
+{
+    uv_update_time(watch->timer.loop);
+    (void)uv_timer_start(&watch->timer, on_due, (uint64_t)delay_ms, 0);
+}
 
 static void stop(struct watch *watch)
 {
     watch->is_stopped = true;
     if (watch->call != NULL) {
         qvt_rpc_client_call_cancel(watch->call);
+    } else {
+        qvt_rpc_runtime_stop(watch->session.runtime);
     }
+}
+
+static void stop_with_error(struct watch *watch, const qvt_error *error)
+{
+    watch->code = report_error(error);
+    stop(watch);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -244,57 +281,85 @@ static void on_signal(uv_signal_t *handle, int number)
     stop(handle->data);
 }
 
+/* ---- leaving a tracker ---- */
+
+static void leave_tracker(struct watch *watch, const char *because)
+{
+    watch->left_because = because;
+    (void)uv_timer_stop(&watch->timer);
+    qvt_rpc_client_call_cancel(watch->call);
+}
+
 static void on_leave(uv_timer_t *timer)
 {
     struct watch *watch = timer->data;
-    qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
-    watch->is_left = true;
-    qvt_rpc_client_call_cancel(watch->call);
+    const qvt_rpc_channel *channel = current_channel(watch);
+    if (watch->is_cut) {
+        leave_tracker(watch, "cannot reach its store");
+        return;
+    }
 
-    if (!watch->is_cut && !channel_awaits_lookup(channel)) {
+    if (watch->ended_calls == 0 && !channel_awaits_lookup(channel)) {
         report_notice("warning: %s is silent; trying the next tracker", qvt_rpc_channel_endpoint(channel));
     }
+    leave_tracker(watch, "is silent");
 }
 
 static void leave_tracker_in(struct watch *watch, int64_t delay_ms)
 {
     const int64_t wait_ms = session_reconnect_wait_ms(&watch->session, watch->session.current);
-    uv_update_time(watch->leave.loop);
-    (void)uv_timer_start(&watch->leave, on_leave, (uint64_t)later_of(delay_ms, wait_ms), 0);
+    start_timer(watch, on_leave, later_of(delay_ms, wait_ms));
 }
 
 /* A slow look-up goes on while the next endpoint has its turn. */
 static void on_lookup_due(uv_timer_t *timer)
 {
     struct watch *watch = timer->data;
-    if (channel_awaits_lookup(watch->session.channels[watch->session.current])) {
+    if (channel_awaits_lookup(current_channel(watch))) {
         on_leave(timer);
     } else {
         leave_tracker_in(watch, FIRST_MESSAGE_MS - LOOKUP_MS);
     }
 }
 
-static void record_progress(struct watch *watch, const watch_response *message)
+/* Whether a walk that begins at `start` may only mean that this tracker lags behind the one before. The watch would
+ * then print all records again, and some changes twice. */
+static bool may_catch_up(struct watch *watch, const position_message *start)
 {
-    watch->failures = 0;
-    watch->has_received = true;
-
-    if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET) {
-        watch->request->resume_after = NULL;
-    } else if (message->position != NULL) {
-        snprintf(watch->store_id, sizeof watch->store_id, "%s", message->position->store_id);
-        quark__version__v1__position__init(&watch->position);
-        watch->position.store_id = watch->store_id;
-        watch->position.revision = message->position->revision;
-        watch->position.token = message->position->token;
-        watch->request->resume_after = &watch->position;
+    const position_message *last = watch->request->resume_after;
+    const bool is_behind = last != NULL && start != NULL && start->revision < last->revision &&
+                           strcmp(start->store_id, last->store_id) == 0;
+    if (!is_behind || watch->is_served) {
+        return false;
     }
 
-    if (!watch->is_cut) {
-        watch->is_cut =
-            message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_PROGRESS && message->progress->age != NULL;
-        leave_tracker_in(watch, watch->is_cut ? CUT_MS : SILENCE_MS);
+    if (watch->behind_since_ms == 0) {
+        watch->behind_since_ms = session_now_ms();
     }
+    return session_now_ms() - watch->behind_since_ms < CATCH_UP_MS;
+}
+
+/* ---- the messages of a call ---- */
+
+static void record_position(struct watch *watch, const position_message *position)
+{
+    snprintf(watch->store_id, sizeof watch->store_id, "%s", position->store_id);
+    quark__version__v1__position__init(&watch->position);
+    watch->position.store_id = watch->store_id;
+    watch->position.revision = position->revision;
+    watch->position.token = position->token;
+    watch->request->resume_after = &watch->position;
+    watch->is_served = true;
+}
+
+static void end_outage(struct watch *watch)
+{
+    if (watch->is_waiting) {
+        report_notice("the watch has resumed at %s", qvt_rpc_channel_endpoint(current_channel(watch)));
+    }
+    watch->is_waiting = false;
+    watch->ended_calls = 0;
+    watch->behind_since_ms = 0;
 }
 
 static void show_message(struct watch *watch, const watch_response *message)
@@ -323,13 +388,66 @@ static void show_message(struct watch *watch, const watch_response *message)
     }
 }
 
+/* The message lives until the session's memory is reset. NULL: the watch has failed. */
+static const watch_response *decode_message(struct watch *watch, qvt_slice wire)
+{
+    ProtobufCMessage *message;
+    qvt_error error;
+    if (session_decode(&watch->session, &quark__version__v1__watch_response__descriptor, wire, &message, &error) !=
+        QVT_OK) {
+        stop_with_error(watch, &error);
+        return NULL;
+    }
+    return (const watch_response *)message;
+}
+
+static void hold_message(struct watch *watch, qvt_slice wire)
+{
+    struct encoder encoder = {.out = &watch->walk};
+    encode_message(&encoder, 1, wire);
+    if (encoder.status != QVT_OK) {
+        qvt_error error;
+        (void)qvt_error_set(&error, encoder.status, NULL, "no memory for the records of the cluster");
+        stop_with_error(watch, &error);
+    }
+}
+
+/* Resets the session's memory. */
+static void show_walk(struct watch *watch)
+{
+    qvt_slice rest = buf_slice(&watch->walk);
+    struct wire_field held;
+    while (!watch->is_stopped && wire_next(&rest, &held)) {
+        const watch_response *message = decode_message(watch, held.bytes);
+        if (message != NULL) {
+            show_message(watch, message);
+        }
+        arena_reset(&watch->session.memory);
+    }
+    buf_deinit(&watch->walk);
+}
+
+/* Prints the message, or holds it until the end of its walk. So a walk that breaks off prints nothing twice. */
+static void take_message(struct watch *watch, const watch_response *message, qvt_slice wire)
+{
+    if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET) {
+        buf_clear(&watch->walk);
+    } else if (watch->walk.len == 0) {
+        show_message(watch, message);
+        return;
+    }
+
+    hold_message(watch, wire);
+    if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_WALK_END) {
+        show_walk(watch);
+    }
+}
+
 static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
 {
     struct watch *watch = data;
-    ProtobufCMessage *message;
-    qvt_error error;
     (void)call;
-    if (watch->is_stopped) {
+    if (watch->is_stopped || watch->left_because != NULL) {
         return;
     }
 
@@ -340,17 +458,36 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
         return;
     }
 
-    if (session_decode(&watch->session, &quark__version__v1__watch_response__descriptor, wire, &message, &error) !=
-        QVT_OK) {
-        watch->code = report_error(&error);
-        stop(watch);
+    const watch_response *message = decode_message(watch, wire);
+    if (message == NULL) {
         return;
     }
 
-    show_message(watch, (const watch_response *)message);
-    record_progress(watch, (const watch_response *)message);
+    watch->has_begun = true;
+    if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET &&
+        may_catch_up(watch, message->reset->position)) {
+        leave_tracker(watch, "lacks the newest changes");
+        return;
+    }
+
+    const bool has_age =
+        message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_PROGRESS && message->progress->age != NULL;
+    if (message->position != NULL) {
+        record_position(watch, message->position);
+    }
+    if (message->position != NULL && !has_age) {
+        end_outage(watch);
+    }
+    take_message(watch, message, wire);
     arena_reset(&watch->session.memory);
+
+    if (!watch->is_cut) {
+        watch->is_cut = has_age;
+        leave_tracker_in(watch, has_age ? CUT_MS : SILENCE_MS);
+    }
 }
+
+/* ---- one call after the other ---- */
 
 static void stop_signals(struct watch *watch)
 {
@@ -370,29 +507,52 @@ static size_t failures_max(const struct watch *watch)
     return count;
 }
 
+/* A watch that has begun outlasts every error that may pass. */
+static bool may_try_again(struct watch *watch, const qvt_error *error)
+{
+    if (watch->has_begun) {
+        return !session_is_refused(error);
+    }
+
+    watch->first_failures++;
+    return session_may_ask_another(error) && watch->first_failures <= failures_max(watch);
+}
+
+/* Warns once, when the call that worked has ended and each endpoint has failed since. */
+static void warn_of_outage(struct watch *watch, const qvt_error *error)
+{
+    if (!watch->has_begun || watch->is_waiting || watch->ended_calls <= watch->session.channel_count) {
+        return;
+    }
+
+    watch->is_waiting = true;
+    if (watch->left_because != NULL) {
+        report_notice("warning: the watch waits for a tracker: %s %s", qvt_rpc_channel_endpoint(current_channel(watch)),
+                      watch->left_because);
+    } else {
+        report_notice("warning: the watch waits for a tracker: %s: %s", qvt_status_name(error->status), error->message);
+    }
+}
+
 static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
 {
     struct watch *watch = data;
     (void)call;
     watch->call = NULL;
-    (void)uv_timer_stop(&watch->leave);
-
-    /* A watch that has begun waits for a silent tracker without a limit. */
-    if (!watch->is_left) {
-        watch->failures++;
-    } else if (watch->has_received) {
-        watch->failures = 0;
-    }
-
-    const bool goes_on =
-        watch->is_left || (session_may_ask_another(result->error) && watch->failures <= failures_max(watch));
-    if (!watch->is_stopped && !goes_on) {
-        watch->is_stopped = true;
-        if (result->error->status != QVT_OK) {
-            watch->code = report_error(result->error);
-        }
-    }
+    watch->ended_calls++;
+    (void)uv_timer_stop(&watch->timer);
     qvt_rpc_runtime_stop(watch->session.runtime);
+    if (watch->is_stopped) {
+        return;
+    }
+
+    if (watch->left_because != NULL || may_try_again(watch, result->error)) {
+        warn_of_outage(watch, result->error);
+    } else if (result->error->status != QVT_OK) {
+        stop_with_error(watch, result->error);
+    } else {
+        stop(watch);
+    }
 }
 
 static void catch_signals(struct watch *watch)
@@ -409,8 +569,9 @@ static void catch_signals(struct watch *watch)
 static void watch_current_tracker(struct watch *watch)
 {
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
-    qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
-    watch->is_cut = watch->is_left = false;
+    qvt_rpc_channel *channel = current_channel(watch);
+    watch->is_served = watch->is_cut = false;
+    watch->left_because = NULL;
 
     qvt_rpc_channel_connect(channel);
     qvt_status status = qvt_rpc_client_call_start(&watch->call, channel, METHOD(WATCH), NULL, &callbacks, watch);
@@ -425,10 +586,43 @@ static void watch_current_tracker(struct watch *watch)
     if (qvt_rpc_client_call_send(watch->call, session_encode(&watch->session, &watch->request->base)) != QVT_OK) {
         qvt_rpc_client_call_cancel(watch->call);
     }
+    arena_reset(&watch->session.memory);
 
-    uv_update_time(watch->leave.loop);
-    (void)uv_timer_start(&watch->leave, on_lookup_due, LOOKUP_MS, 0);
+    start_timer(watch, on_lookup_due, LOOKUP_MS);
     qvt_rpc_runtime_run(watch->session.runtime);
+    buf_deinit(&watch->walk);
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    const struct watch *watch = timer->data;
+    qvt_rpc_runtime_stop(watch->session.runtime);
+}
+
+/* Returns when the watch may reconnect, or has been stopped. The first tries need no pause, because they are few. */
+static void pause_after_call(struct watch *watch)
+{
+    const int64_t pause_ms = session_reconnect_wait_ms(&watch->session, watch->session.current);
+    if (watch->has_begun && pause_ms > 0) {
+        start_timer(watch, on_pause_over, pause_ms);
+        qvt_rpc_runtime_run(watch->session.runtime);
+    }
+
+    if (output_is_unread()) {
+        watch->is_stopped = true;
+    }
+}
+
+static void watch_next_tracker(struct watch *watch)
+{
+    pause_after_call(watch);
+    if (watch->is_stopped) {
+        return;
+    }
+
+    session_reconnect(&watch->session, watch->session.current);
+    watch->session.current = (watch->session.current + 1) % watch->session.channel_count;
+    watch_current_tracker(watch);
 }
 
 static enum exit_code watch_until_end(const struct invocation *invocation)
@@ -441,17 +635,15 @@ static enum exit_code watch_until_end(const struct invocation *invocation)
     }
 
     catch_signals(&watch);
-    (void)uv_timer_init(qvt_rpc_runtime_loop(watch.session.runtime), &watch.leave);
-    watch.leave.data = &watch;
+    (void)uv_timer_init(qvt_rpc_runtime_loop(watch.session.runtime), &watch.timer);
+    watch.timer.data = &watch;
 
     watch_current_tracker(&watch);
     while (!watch.is_stopped) {
-        session_reconnect(&watch.session, watch.session.current);
-        watch.session.current = (watch.session.current + 1) % watch.session.channel_count;
-        watch_current_tracker(&watch);
+        watch_next_tracker(&watch);
     }
 
-    uv_close((uv_handle_t *)&watch.leave, NULL);
+    uv_close((uv_handle_t *)&watch.timer, NULL);
     stop_signals(&watch);
     session_close(&watch.session);
     return watch.code;
@@ -495,7 +687,11 @@ const struct command command_watch = {
     .summary = "Follow every change of a cluster",
     .details = "First come all records as they are now, then each change as it happens, until you interrupt the "
                "command. With\n"
-               "-o json, each line is one WatchResponse. --timeout does not end the watch.\n",
+               "-o json, each line is one WatchResponse. --timeout does not end the watch.\n"
+               "If all trackers fail, the watch waits for one, and resumes where it was. If the tracker no longer has "
+               "the changes\n"
+               "since then, all records come again. The command fails if it reaches no tracker at its start, or if its "
+               "token is refused.\n",
     .flags = flags,
     .options_size = sizeof(struct options),
     .rpc = {.request = &quark__version__v1__watch_request__descriptor},

@@ -12,7 +12,7 @@ qvt_script_test(integration_qvtctl COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE
 qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
     mistaken_commands unregister upgrades text usability balance pipelines release guard services going_back problems findings apply settings
-    run policy_update saved_callers)
+    run policy_update saved_callers watch_outages)
 qvtctl_tests(soak FILES advice_obstacles)
 qvtctl_tests(FILES build_names causes safe_defaults terminal_lists write_warnings run_surroundings local_socket)
 

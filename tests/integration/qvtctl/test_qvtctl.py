@@ -451,13 +451,6 @@ class Watch(QvtctlTestCase):
             watch.read_line()
             self.assertEqual(DONE, repeat_until_end(watch.process, signal.SIGINT, pause_s=0.00001))
 
-    def test_watch_ends_with_4_when_the_server_goes(self):
-        watch = self.start()
-        watch.read_line()
-        self.server.kill()
-        self.assertEqual(UNREACHABLE, watch.process.wait(harness.PATIENCE_S))
-        self.server.start()
-
 
 class Failures(QvtctlTestCase):
     def test_unknown_silo_is_3_with_code_and_reason(self):
