@@ -128,7 +128,7 @@ static size_t append_zone(char out[ADDRESS_TEXT_MAX], qvt_slice zone)
 
 /* A relative path such as a/b needs ./ or .sock, because it looks like a name with the rest of a URL. Linux's abstract
  * sockets begin with @, and gRPC has two prefixes of its own. */
-static bool is_socket_path(qvt_slice text)
+bool address_is_socket_path(qvt_slice text)
 {
     static const char *const starts[] = {"/", "./", "../", "@", "unix:", "unix-abstract:"};
     for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++) {
@@ -276,7 +276,7 @@ static bool has_port(const char *text)
     }
 
     const qvt_slice host = qvt_slice_make(text, (size_t)(colon - text));
-    return !has_byte(host, ':') || is_ip_address(host) || is_socket_path(qvt_slice_text(text));
+    return !has_byte(host, ':') || is_ip_address(host) || address_is_socket_path(qvt_slice_text(text));
 }
 
 /* Whether the text is like http://10.0.0.5. */
@@ -334,7 +334,7 @@ const char *address_fault(qvt_slice address)
     }
 
     const char *mistake = find_mistake(address);
-    if (mistake != NULL || is_socket_path(address)) {
+    if (mistake != NULL || address_is_socket_path(address)) {
         return mistake;
     }
     return "is not an IPv4 address, an IPv6 address, a host name, or a socket path that begins with / or ./";

@@ -33,6 +33,9 @@ size_t address_normalize(qvt_slice address, char out[ADDRESS_TEXT_MAX]);
 /* Writes HOST:PORT, or [HOST]:PORT for an IPv6 address, with a NUL. Returns `room`. */
 const char *address_with_port(qvt_slice address, uint32_t port, char room[ADDRESS_WITH_PORT_SIZE]);
 
+/* Whether the address is the path of a socket, such as /run/orders.sock or unix:orders. */
+bool address_is_socket_path(qvt_slice text);
+
 /* Whether the address leads each machine to itself, as 127.0.0.1, ::1 and localhost do. */
 bool address_is_loopback(qvt_slice address);
 

@@ -27,13 +27,19 @@ struct targets {
     qvt_error error;
     struct buf body;
     struct json_writer writer;
-    struct buf text; /* the last result of as_text */
+    struct buf text;   /* the last result of as_text */
+    struct buf labels; /* an array of struct silo_label, for the silo that is being written */
 };
 
 /* What the targets need of a SiloInfo. */
 struct listed_silo {
     qvt_slice id, address, zone, service, build_id, displaced_by;
-    uint64_t port;
+    uint64_t port, scheduling;
+    bool is_suspect, is_unhealthy;
+};
+
+struct silo_label {
+    qvt_slice key, value;
 };
 
 /* ---- one silo ---- */
@@ -52,6 +58,11 @@ static char *as_text(struct targets *targets, const char *prefix, qvt_slice text
 }
 
 /* Prometheus allows only letters, digits and `_` in the name of a label. */
+static char name_character(uint8_t byte)
+{
+    return (char)(isalnum(byte) ? byte : '_');
+}
+
 static void write_label(struct targets *targets, const char *prefix, qvt_slice name, qvt_slice value)
 {
     if (value.len == 0) {
@@ -60,9 +71,7 @@ static void write_label(struct targets *targets, const char *prefix, qvt_slice n
 
     char *key = as_text(targets, prefix, name);
     for (char *at = key; *at != '\0'; at++) {
-        if (!isalnum((unsigned char)*at)) {
-            *at = '_';
-        }
+        *at = name_character((uint8_t)*at);
     }
     json_writer_key_string(&targets->writer, key);
     json_writer_string(&targets->writer, as_text(targets, "", value));
@@ -94,10 +103,89 @@ static qvt_slice name_build(const struct listed_silo *silo, qvt_slice version)
     return silo->build_id;
 }
 
+/* A suspect silo is not called unhealthy, because its health score is old. */
+static const char *name_health(const struct listed_silo *silo)
+{
+    if (silo->is_suspect) {
+        return "suspect";
+    }
+    return silo->is_unhealthy ? "unhealthy" : "healthy";
+}
+
+/* Returns "" for a value that only a newer tracker knows. */
+static const char *name_scheduling(const struct listed_silo *silo)
+{
+    const ProtobufCEnumValue *value =
+        protobuf_c_enum_descriptor_get_value(&quark__version__v1__scheduling__descriptor, (int)silo->scheduling);
+    return value == NULL ? "" : value->name + strlen("SCHEDULING_");
+}
+
+/* Compares the names that two keys get in Prometheus. */
+static int compare_names(qvt_slice a, qvt_slice b)
+{
+    for (size_t i = 0; i < a.len && i < b.len; i++) {
+        const int order = name_character(a.data[i]) - name_character(b.data[i]);
+        if (order != 0) {
+            return order;
+        }
+    }
+    return (a.len > b.len) - (a.len < b.len);
+}
+
+/* Sorts by name. Among labels with one name, the winner comes first: it has a value, and the key that sorts last. So
+ * a_b wins over a.b and a-b. */
+static int compare_labels(const void *one, const void *other)
+{
+    const struct silo_label *a = one, *b = other;
+    const int by_name = compare_names(a->key, b->key);
+    if (by_name != 0) {
+        return by_name;
+    }
+
+    const int by_value = (a->value.len == 0) - (b->value.len == 0);
+    return by_value != 0 ? by_value : qvt_slice_compare(b->key, a->key);
+}
+
+/* Fills targets->labels in the order of compare_labels, and returns their number. */
+static size_t sort_own_labels(struct targets *targets, qvt_slice info)
+{
+    struct wire_field field;
+    buf_clear(&targets->labels);
+    while (wire_next(&info, &field)) {
+        if (field.number != SILO_INFO_FIELD_LABELS) {
+            continue;
+        }
+
+        struct silo_label label;
+        wire_read_entry(field.bytes, &label.key, &label.value);
+        if (buf_append(&targets->labels, &label, sizeof label) != QVT_OK) {
+            json_writer_fail(&targets->writer, QVT_NO_MEMORY);
+        }
+    }
+
+    const size_t count = targets->labels.len / sizeof(struct silo_label);
+    if (count > 1) {
+        qsort(targets->labels.data, count, sizeof(struct silo_label), compare_labels);
+    }
+    return count;
+}
+
+/* Prometheus treats an empty label as a missing one, so a second label says that the silo has the key. */
+static void write_own_labels(struct targets *targets, qvt_slice info)
+{
+    const size_t count = sort_own_labels(targets, info);
+    const struct silo_label *labels = (const void *)targets->labels.data;
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || compare_names(labels[i - 1].key, labels[i].key) != 0) {
+            write_label(targets, "__meta_qvt_label_", labels[i].key, labels[i].value);
+            write_label(targets, "__meta_qvt_labelpresent_", labels[i].key, qvt_slice_text("true"));
+        }
+    }
+}
+
 static void write_labels(struct targets *targets, const struct listed_silo *silo, qvt_slice info)
 {
     const qvt_slice version = find_version(info, qvt_slice_text(targets->list.actor_type));
-    struct wire_field field;
 
     json_writer_begin_object(&targets->writer);
     write_label(targets, "", qvt_slice_text("silo"), silo->id);
@@ -107,13 +195,9 @@ static void write_labels(struct targets *targets, const struct listed_silo *silo
     /* Prometheus drops these labels unless the user relabels them, so they change no series by themselves. */
     write_label(targets, "__meta_qvt_", qvt_slice_text("service"), silo->service);
     write_label(targets, "__meta_qvt_", qvt_slice_text("build"), name_build(silo, version));
-    while (wire_next(&info, &field)) {
-        if (field.number == SILO_INFO_FIELD_LABELS) {
-            qvt_slice name, value;
-            wire_read_entry(field.bytes, &name, &value);
-            write_label(targets, "__meta_qvt_label_", name, value);
-        }
-    }
+    write_label(targets, "__meta_qvt_", qvt_slice_text("health"), qvt_slice_text(name_health(silo)));
+    write_label(targets, "__meta_qvt_", qvt_slice_text("scheduling"), qvt_slice_text(name_scheduling(silo)));
+    write_own_labels(targets, info);
     json_writer_end_object(&targets->writer);
 }
 
@@ -126,6 +210,9 @@ static struct listed_silo read_silo(qvt_slice info)
         case SILO_INFO_FIELD_SILO_ID: silo.id = field.bytes; break;
         case SILO_INFO_FIELD_ADDRESS: silo.address = field.bytes; break;
         case SILO_INFO_FIELD_PORT: silo.port = field.value; break;
+        case SILO_INFO_FIELD_SCHEDULING: silo.scheduling = field.value; break;
+        case SILO_INFO_FIELD_SUSPECT: silo.is_suspect = field.value != 0; break;
+        case SILO_INFO_FIELD_UNHEALTHY: silo.is_unhealthy = field.value != 0; break;
         case SILO_INFO_FIELD_ZONE_ID: silo.zone = field.bytes; break;
         case SILO_INFO_FIELD_SERVICE: silo.service = field.bytes; break;
         case SILO_INFO_FIELD_BUILD_ID: silo.build_id = field.bytes; break;
@@ -136,14 +223,15 @@ static struct listed_silo read_silo(qvt_slice info)
     return silo;
 }
 
-/* A restored silo has no address until it registers. Another silo answers at the address of a displaced one. */
+/* A restored silo has no address until it registers. Another silo answers at the address of a displaced one.
+ * Prometheus cannot scrape a socket path. */
 static void write_silo(struct targets *targets, qvt_slice info)
 {
     struct json_writer *writer = &targets->writer;
     const struct listed_silo silo = read_silo(info);
     char room[ADDRESS_TEXT_MAX], target[ADDRESS_WITH_PORT_SIZE];
     const qvt_slice host = qvt_slice_make(room, address_normalize(silo.address, room));
-    if (host.len == 0 || silo.displaced_by.len > 0) {
+    if (host.len == 0 || silo.displaced_by.len > 0 || address_is_socket_path(silo.address)) {
         return;
     }
 
@@ -177,6 +265,7 @@ static void on_failed(qvt_rpc_unary *unary, const qvt_error *error)
     struct targets *targets = (struct targets *)unary;
     buf_deinit(&targets->body);
     buf_deinit(&targets->text);
+    buf_deinit(&targets->labels);
     request_fail(targets->request, error);
 }
 
@@ -221,6 +310,7 @@ static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_co
 
     json_writer_end_array(&targets->writer);
     buf_deinit(&targets->text);
+    buf_deinit(&targets->labels);
     request_answer(request, targets->writer.status, MHD_HTTP_OK, "application/json", &targets->body);
 }
 

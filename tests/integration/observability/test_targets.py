@@ -1,15 +1,16 @@
 #!/usr/bin/python3
-"""/prometheus/targets, and a real Prometheus with the configuration of docs/reference/monitoring.md."""
+"""/prometheus/targets, and a real Prometheus with the configuration of docs/tasks/monitor.md."""
 
 import json
-import re
 import subprocess
 import urllib.request
 from pathlib import Path
 
 from imports import harness
+import manual
 
 PATH = "/prometheus/targets"
+USUAL = {"__meta_qvt_health": "healthy", "__meta_qvt_scheduling": "SCHEDULABLE"}
 
 
 class Targets(harness.TestCase):
@@ -31,10 +32,11 @@ class Targets(harness.TestCase):
             self.register(server, silo_id, address, {})
         self.register(server, "other", "e.test", {}, cluster="other")
         server.curl("DELETE", "/v1/silos/dead")
-        self.assertEqual({"10.0.0.1:8000": {"silo": 'a "1"', "zone": "z", "version": "v1.0", "__meta_qvt_label_my_team": "ü"},
-                          "[fd00::2]:8000": {"silo": "b"},
-                          "c.test:8000": {"silo": "c"}}, targets())
-        self.assertEqual({"[fd00::2]:9100": {"silo": "b", "version": "2.0.0"}}, targets("?actorType=Cart%202&port=9100"))
+        team = {"__meta_qvt_label_my_team": "ü", "__meta_qvt_labelpresent_my_team": "true"}
+        self.assertEqual({"10.0.0.1:8000": {"silo": 'a "1"', "zone": "z", "version": "v1.0", **USUAL, **team},
+                          "[fd00::2]:8000": {"silo": "b", **USUAL},
+                          "c.test:8000": {"silo": "c", **USUAL}}, targets())
+        self.assertEqual({"[fd00::2]:9100": {"silo": "b", "version": "2.0.0", **USUAL}}, targets("?actorType=Cart%202&port=9100"))
         self.assertEqual(["e.test:8000"], list(targets("?cluster=other")))
         for query in ("port=0", "port=65536", "port=x", "cluster=a%20b", "zone=z", "cluster=%00"):
             self.assertEqual(400, server.curl("GET", f"{PATH}?{query}").status, query)
@@ -46,12 +48,47 @@ class Targets(harness.TestCase):
         self.register(server, "no-service", "c.test", {"Pay": "3.0.0"})
 
         self.assertCountEqual([
-            {"silo": "named", "version": "1.0.0", "__meta_qvt_service": "orders", "__meta_qvt_build": '7f3 "ü"'},
-            {"silo": "by-version", "version": "2.1.0", "__meta_qvt_service": "carts", "__meta_qvt_build": "2.1.0"},
-            {"silo": "no-service", "version": "3.0.0"},
+            {"silo": "named", "version": "1.0.0", "__meta_qvt_service": "orders", "__meta_qvt_build": '7f3 "ü"', **USUAL},
+            {"silo": "by-version", "version": "2.1.0", "__meta_qvt_service": "carts", "__meta_qvt_build": "2.1.0", **USUAL},
+            {"silo": "no-service", "version": "3.0.0", **USUAL},
         ], [group["labels"] for group in server.curl("GET", PATH).json])
 
-    def test_prometheus_scrapes_a_silo_with_its_labels(self):
+    def test_socket_paths_are_left_out(self):
+        server = self.serve()
+        paths = ("/run/a.sock", "./a", "../a", "run/a.sock", "@a", "unix:a", "unix-abstract:a")
+        for number, address in enumerate((*paths, "a.sock")):
+            self.register(server, f"s{number}", address, {})
+
+        self.assertEqual([["a.sock:8000"]], [group["targets"] for group in server.curl("GET", PATH).json])
+        self.assertEqual([["a.sock:9100"]], [group["targets"] for group in server.curl("GET", f"{PATH}?port=9100").json])
+
+    def test_each_label_is_present_once_whatever_the_order_of_the_labels(self):
+        server = self.serve()
+        labels = [("a-b", "dash"), ("aZ", "between"), ("a.b", "dot"), ("a_b", ""), ("gpu", ""), ("x.y", ""), ("x/y", "")]
+        self.register(server, "forward", "a.test", {}, labels=dict(labels))
+        self.register(server, "backward", "b.test", {}, labels=dict(reversed(labels)))
+
+        expected = [("__meta_qvt_label_a_b", "dot"), ("__meta_qvt_label_aZ", "between"),
+                    *((f"__meta_qvt_labelpresent_{name}", "true") for name in ("a_b", "aZ", "gpu", "x_y"))]
+        forward, backward = json.loads(server.curl("GET", PATH).body, object_pairs_hook=list)
+        for group in (forward, backward):
+            self.assertCountEqual(expected, [pair for pair in dict(group)["labels"] if pair[0].startswith("__meta_qvt_label")])
+
+    def test_meta_labels_give_the_health_and_the_scheduling(self):
+        def states():
+            labels = [group["labels"] for group in server.curl("GET", PATH).json]
+            return {each["silo"]: (each["__meta_qvt_health"], each["__meta_qvt_scheduling"]) for each in labels}
+
+        server = self.serve()
+        self.register(server, "staged", "a.test", {}, scheduling="SCHEDULING_STAGED")
+        self.register(server, "ill", "b.test", {}, scheduling="SCHEDULING_CORDONED")
+        server.curl("POST", "/v1/silos/ill/heartbeat", {"health": {"cpuPercent": 100, "memoryPercent": 100}})
+        self.register(server, "silent", "c.test", {}, leaseTtl="2s", labels={"qvt/agent": "a"})  # stays suspect for an hour
+
+        expected = {"staged": ("healthy", "STAGED"), "ill": ("unhealthy", "CORDONED"), "silent": ("suspect", "SCHEDULABLE")}
+        harness.until(lambda: states() == expected, what=f"the states {expected}")
+
+    def test_prometheus_scrapes_the_silos_that_the_rules_of_the_manual_keep(self):
         def scraped():
             self.assertIsNone(prometheus.poll())
             try:
@@ -62,10 +99,13 @@ class Targets(harness.TestCase):
 
         server = self.serve()
         # The tracker's own /metrics plays those of the silo.
-        self.register(server, "orders-1", "127.0.0.1", {"Order": "2.1.0"}, port=int(server.http.split(":")[1]), zoneId="z",
-                      service="orders", buildId="7f3a9c1")
-        page = (harness.ROOT / "docs/reference/monitoring.md").read_text()
-        config = next(block for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL) if "http_sd_configs" in block)
+        self.register(server, "orders-1", "127.0.0.1", {"Order": "2.1.0"}, zoneId="z", service="orders", buildId="7f3a9c1",
+                      labels={"metrics-port": server.http.split(":")[1], "a.b": "1", "a-b": "2"})
+        self.register(server, "draining", "127.0.0.1", {"Order": "2.1.0"}, port=harness.free_port())
+        harness.qvtctl("silo", "drain", "draining", server=server, check=True)
+
+        page = manual.read("tasks/monitor.md")
+        config = manual.block(page, "yaml", "http_sd_configs") + manual.block(page, "yaml", "metrics_port")
         Path(self.folder, "prometheus.yml").write_text(
             "global: {scrape_interval: 250ms}\n" + config.replace("qvtd:7080", server.http))
         address = f"127.0.0.1:{harness.free_port()}"
@@ -76,6 +116,9 @@ class Targets(harness.TestCase):
         self.assertEqual([{"__name__": "up", "job": "silos", "instance": server.http, "silo": "orders-1", "zone": "z",
                            "version": "2.1.0", "service": "orders", "build": "7f3a9c1"}],
                          [series["metric"] for series in harness.until(scraped)])
+        with urllib.request.urlopen(f"http://{address}/api/v1/targets") as answer:
+            dropped = json.load(answer)["data"]["droppedTargets"]
+        self.assertEqual(["draining"], [target["discoveredLabels"]["silo"] for target in dropped])
 
 
 if __name__ == "__main__":
