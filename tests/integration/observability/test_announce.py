@@ -64,7 +64,7 @@ class Announce(redis_harness.TestCase):
         self.deploy(service, "new")
 
     def steer(self, action, service, why="a reason"):
-        self.ctl("rollout", action, service, "--who", "ann", "--why", why)
+        self.ctl("rollout", action, service, "--why", why)
 
     def expect(self, *patterns):
         """The next messages must match the patterns. Returns the last message."""
@@ -80,18 +80,18 @@ class Announce(redis_harness.TestCase):
         self.start_script()
         for action in ("pause", "resume", "rollback"):
             self.steer(action, "earlier")
-        self.expect("^Rollout 1 of earlier to new was rolled back by ann: a reason$")
+        self.expect("^Rollout 1 of earlier to new was rolled back: a reason$")
 
         self.start_rollout("orders", "25%:approval,50%:approval,100%:1h")
-        self.expect("of orders to new was started by qvtd: silos of service", "waits for approval of step 1$")
+        self.expect("of orders to new has started$", "waits for approval of step 1$")
         for why in ("first", "second"):
             self.steer("freeze", "orders", why)
             self.steer("resume", "orders")
-            self.expect(f"was frozen by ann: {why}$")
+            self.expect(f"is frozen: {why}$")
 
         for _ in range(3):
             self.steer("advance", "orders")
-        self.expect("waits for approval of step 2$", "was completed by ann")
+        self.expect("waits for approval of step 2$", "is complete$")
 
     def test_finding_of_the_guard_is_the_cause(self):
         def report_calls():
@@ -105,29 +105,36 @@ class Announce(redis_harness.TestCase):
         for version in ("1.0.0", "2.0.0"):
             self.ctl("silo", "register", f"s{version}", "--address", f"s{version[0]}:1", "--type", f"Order={version}")
         self.ctl("rollout", "start", "Order", "2.0.0", "--from", "1.0.0")
-        self.expect("^Rollout 1 of Order to 2.0.0 was started by somebody: no reason given$")
+        self.expect("^Rollout 1 of Order to 2.0.0 has started$")
 
         harness.until(report_calls, what="a message about the finding")
-        self.expect(r"was rolled back by qvtd: .* \(FAILS_MORE\)$")
+        self.expect("was rolled back: FAILS_MORE$")
 
     def test_events_within_lost_history_and_in_a_new_store_are_posted_once(self):
         self.server = self.serve("--history-changes=1")
         proxy = self.use(redis_harness.Proxy(int(self.server.grpc.split(":")[1])))
         self.start_script(f"127.0.0.1:{proxy.port}")
         self.start_rollout("orders")
-        self.expect("Rollout 1 .* was started")
+        self.expect("Rollout 1 .* has started")
 
         proxy.open = False
         proxy.cut()
         for action in ("freeze", "resume", "rollback"):
             self.steer(action, "orders")
         proxy.open = True
-        self.expect("was frozen by ann", "was rolled back by ann")
+        self.expect("Rollout 1 .* was rolled back: a reason")
+
+        proxy.open = False
+        proxy.cut()
+        self.start_rollout("billing")
+        self.steer("freeze", "billing")
+        proxy.open = True
+        self.expect("of billing to new has started", "of billing to new is frozen")
 
         self.server.restart(same_ports=True)
         self.start_rollout("orders")
         self.steer("rollback", "orders", "again")
-        self.expect("Rollout 1 .* was started", "Rollout 1 .* was rolled back by ann: again")
+        self.expect("Rollout 1 .* has started", "Rollout 1 .* was rolled back: again")
 
     def test_reason_stays_text(self):
         self.server = self.serve()
@@ -135,7 +142,7 @@ class Announce(redis_harness.TestCase):
         self.start_script()
         self.steer("rollback", "orders", 'ü <!channel> & *ü* <http://a.test|b> $(touch ran) `touch ran` \\n\n"walkEnd":{ %s')
 
-        text = ('Rollout 1 of orders to new was rolled back by ann: '
+        text = ('Rollout 1 of orders to new was rolled back: '
                 'ü &lt;!channel&gt; &amp; *ü* &lt;http://a.test|b&gt; $(touch ran) `touch ran` \\n\n"walkEnd":{ %s')
         block = {"type": "section", "text": {"type": "plain_text", "text": text}}
         self.assertEqual({"text": text, "mrkdwn": False, "blocks": [block]}, self.expect("rolled back"))
