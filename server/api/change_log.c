@@ -488,7 +488,7 @@ static void write_entry(const struct cluster *cluster, const struct change *chan
         add_field(&line, log_uint("revision", change->position.revision));
         add_field(&line, log_slice("key", entry.key));
         add_rollout(&line, change, entry.key, types);
-        add_field(&line, log_text("who", "qvtd"));
+        add_field(&line, log_slice("who", entry.who));
         add_field(&line, log_slice("why", entry.why));
 
         log_event(cluster->api->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name, line.fields,

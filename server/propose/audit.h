@@ -9,7 +9,15 @@
  * or too large. draft_commit calls it. event: enum proto_change_event. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_put(struct draft *draft, uint32_t event);
 
-/* Puts an entry for a record that the tracker puts by itself, beside what the caller asked for. NO_MEMORY. */
+/* The author of the entries about what the tracker decides by itself. */
+#define AUDIT_TRACKER qvt_slice_text("qvtd")
+
+/* Puts an entry for a record that changes beside the one that the command is about. `who` is the caller if the command
+ * leaves no choice, as when a rejection ends the rollout of its build. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_put_side_effect(struct draft *draft, uint32_t event, struct image *after, qvt_slice who,
+                                                const char *why);
+
+/* The same for a record that the tracker changes by its own decision. */
 QVT_MUST_CHECK qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct image *after,
                                                const char *why);
 

@@ -405,9 +405,10 @@ static struct image *find_put(const struct rollout_draft *edit)
     return draft_own_image(edit->draft, RECORD_KIND_ROLLOUT, rollout_key(key, edit->rollout->number));
 }
 
-/* Closes a rollout that `next` replaces. The types that `next` took over stay as the draft has put them. */
+/* Closes a rollout that `next` replaces. The types that `next` took over stay as the draft has put them. `who` has
+ * started `next`. */
 static qvt_status close_replaced_rollout(struct rollout_draft *edit, const rollout_message *old,
-                                         const rollout_message *next)
+                                         const rollout_message *next, qvt_slice who)
 {
     struct draft *draft = edit->draft;
     char why[512];
@@ -419,10 +420,10 @@ static qvt_status close_replaced_rollout(struct rollout_draft *edit, const rollo
     const struct rollout_words words = rollout_words(next, NULL);
     (void)utf8_format(why, sizeof why, "rollout %" PRIu64 " to %s %s took its place", next->number, words.noun,
                       words.target);
-    return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_REPLACED, find_put(edit), why);
+    return audit_put_side_effect(draft, CHANGE_EVENT_ROLLOUT_REPLACED, find_put(edit), who, why);
 }
 
-qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event)
+static qvt_status put_rollout(struct rollout_draft *edit, enum proto_change_event event, qvt_slice who)
 {
     if (edit->before == NULL) {
         QVT_TRY(rollout_check_first_step(edit));
@@ -436,7 +437,7 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
     for (size_t i = 0; i < edit->replaced_count; i++) {
         struct rollout_draft old;
         rollout_draft_init(&old, edit->draft);
-        qvt_status status = close_replaced_rollout(&old, edit->replaced[i], edit->rollout);
+        qvt_status status = close_replaced_rollout(&old, edit->replaced[i], edit->rollout, who);
         rollout_draft_deinit(&old);
         QVT_TRY(status);
     }
@@ -447,17 +448,28 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
     return purge_closed_rollouts(edit);
 }
 
-qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event, const char *why)
+qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event)
+{
+    return put_rollout(edit, event, edit->draft->change.who);
+}
+
+qvt_status rollout_draft_put_side_effect(struct rollout_draft *edit, enum proto_change_event event, qvt_slice who,
+                                         const char *why)
 {
     bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_STATE_FROZEN;
-    QVT_TRY(rollout_draft_put(edit, event));
+    QVT_TRY(put_rollout(edit, event, who));
 
     struct image *image = find_put(edit);
-    QVT_TRY(audit_put_by_tracker(edit->draft, event, image, why));
+    QVT_TRY(audit_put_side_effect(edit->draft, event, image, who, why));
     if (rollout_state_of(image) == ROLLOUT_STATE_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN) {
         return audit_put_by_tracker(edit->draft, CHANGE_EVENT_ROLLOUT_FROZEN, image, edit->rollout->reason);
     }
     return QVT_OK;
+}
+
+qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event, const char *why)
+{
+    return rollout_draft_put_side_effect(edit, event, AUDIT_TRACKER, why);
 }
 
 qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_event event, struct proposal *out)

@@ -82,8 +82,12 @@ void rollout_draft_roll_back(struct rollout_draft *edit);
  * oldest closed rollouts if there are too many. */
 QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);
 
-/* The same with an audit entry, for a rollout that changes by itself. If the change also freezes the rollout, the
- * freeze gets an entry of its own. */
+/* The same with an audit entry, for a rollout that the command is not about. `who` is as for audit_put_side_effect. If
+ * the change also freezes the rollout, the freeze gets an entry of its own, which names the tracker. */
+QVT_MUST_CHECK qvt_status rollout_draft_put_side_effect(struct rollout_draft *edit, enum proto_change_event event,
+                                                        qvt_slice who, const char *why);
+
+/* The same for a rollout that the tracker changes by its own decision. */
 QVT_MUST_CHECK qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event,
                                                        const char *why);
 
