@@ -11,6 +11,7 @@ qvt_library(qvt_propose
         register.c
         request_check.c
         silo.c
+        silo_audit.c
         snapshot.c
         drains/drain.c
         drains/needed_builds.c
