@@ -26,18 +26,66 @@ static void add_record(struct text_table *table, const void *row)
                      entry->key + (is_number ? strspn(entry->key, "0") : 0));
 }
 
-/* Returns the name of the build that the operator rejected or allowed to skip, or "" for other entries. */
-static const char *find_build(const audit_entry_message *entry, const service_message *service)
+static const service_message *service_of(const audited_record_message *record)
 {
-    for (size_t i = 0; (int)entry->event == CHANGE_EVENT_BUILD_REJECTED && entry->time != NULL && i < service->n_builds;
-         i++) {
-        const Google__Protobuf__Timestamp *left_at = service->builds[i]->left_at;
-        if ((int)service->builds[i]->standing == STANDING_REJECTED && left_at != NULL &&
-            left_at->seconds == entry->time->seconds && left_at->nanos == entry->time->nanos) {
-            return build_name(service->builds[i]);
+    if (record == NULL || (int)record->value_case != AUDITED_RECORD_FIELD_SERVICE) {
+        return NULL;
+    }
+    return record->service;
+}
+
+static bool is_same_time(const Google__Protobuf__Timestamp *a, const Google__Protobuf__Timestamp *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->seconds == b->seconds && a->nanos == b->nanos;
+}
+
+/* Whether the service had rejected the build already. Each rejection renews `left_at`. `service` may be NULL. */
+static bool has_same_rejection(const service_message *service, const build_message *build)
+{
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const build_message *old = service->builds[i];
+        if (old->key == build->key) {
+            return old->standing == build->standing && old->absolute == build->absolute &&
+                   is_same_time(old->left_at, build->left_at);
         }
     }
-    return (int)entry->event == CHANGE_EVENT_SKIP_ORDERED && service->skip != NULL ? service->skip->build : "";
+    return false;
+}
+
+static const char *find_rejected_build(const service_message *before, const service_message *after)
+{
+    for (size_t i = 0; i < after->n_builds; i++) {
+        if ((int)after->builds[i]->standing == STANDING_REJECTED && !has_same_rejection(before, after->builds[i])) {
+            return build_name(after->builds[i]);
+        }
+    }
+    return "";
+}
+
+/* `service` may be NULL. */
+static const char *find_skipping_build(const service_message *service)
+{
+    return service == NULL || service->skip == NULL ? "" : service->skip->build;
+}
+
+/* Returns the name of the build that an entry about a service concerns, or "" if it concerns the whole service. */
+static const char *find_build(const audit_entry_message *entry)
+{
+    const service_message *before = service_of(entry->before), *after = service_of(entry->after);
+    if (after == NULL || after->n_builds == 0) {
+        return "";
+    }
+
+    switch ((int)entry->event) {
+    case CHANGE_EVENT_BUILD_REJECTED: return find_rejected_build(before, after);
+    case CHANGE_EVENT_SKIP_ORDERED: return find_skipping_build(after);
+    case CHANGE_EVENT_SKIP_WITHDRAWN: return after->skip == NULL ? find_skipping_build(before) : "";
+    case CHANGE_EVENT_CURRENT_VERSION_CHANGED: return build_name(after->builds[0]);
+    default: return "";
+    }
 }
 
 /* The actor types and versions that the record's key does not name. */
@@ -50,7 +98,7 @@ static void add_versions(struct text_table *table, const void *row)
     } else if (record != NULL && (int)record->value_case == AUDITED_RECORD_FIELD_ACTOR_TYPE) {
         table_add_format(table, "%s %s", entry->key, record->actor_type->current_version);
     } else if (record != NULL && (int)record->value_case == AUDITED_RECORD_FIELD_SERVICE) {
-        const char *build = find_build(entry, record->service);
+        const char *build = find_build(entry);
         table_add_format(table, "%s%s%s", entry->key, build[0] == '\0' ? "" : " ", build);
     } else {
         table_add_text(table, "");
