@@ -104,6 +104,60 @@ class Audit(harness.TestCase):
         self.assertEqual([[None, 3], [3, 2], [2, None]], floors)
 
 
+class Authors(harness.TestCase):
+    """The direct effects of an operator's command name that operator. What the tracker decides names qvtd."""
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.serve()
+        self.ctl("policy", "set", "shop", "--steps", "100%:1h")
+        for build in "one", "two":
+            self.deploy(build)
+        self.ctl("rollout", "advance", "shop")
+        self.deploy("three")
+
+    def deploy(self, build):
+        self.ctl("silo", "register", build, "--address", f"{build}:80", "--service", "shop", "--build", build, "--who", "ci")
+
+    def last_entries(self, count):
+        entries = self.server.curl("GET", "/v1/audit").json["entries"][-count:]
+        return [f"{entry.get('who')} {entry['event'].removeprefix('CHANGE_EVENT_')}" for entry in entries]
+
+    def reject(self, build):
+        self.ctl("rollout", "reject", "shop", build, "--why", "bug", "--who", "ann", "--yes")
+
+    def test_a_rejection_rolls_back_in_the_name_of_the_operator(self):
+        self.reject("three")
+        self.assertEqual(["qvtd ROLLOUT_STARTED", "ann BUILD_REJECTED", "ann ROLLOUT_ROLLED_BACK"], self.last_entries(3))
+        self.assertRegex(self.ctl("rollout", "status", "2"), "ann +ROLLOUT_ROLLED_BACK")
+        self.assertRegex(self.server.log(), "rolled back.* who=ann")
+
+    def test_a_rejection_pauses_in_the_name_of_the_operator(self):
+        self.reject("one")
+        self.assertEqual(["ann BUILD_REJECTED", "ann ROLLOUT_PAUSED"], self.last_entries(2))
+
+    def test_a_rejection_completes_in_the_name_of_the_operator(self):
+        self.ctl("rollout", "start", "shop", "one", "--replace")
+        self.reject("two")
+        self.assertEqual(["ann BUILD_REJECTED", "ann ROLLOUT_COMPLETED"], self.last_entries(2))
+
+    def test_whoever_starts_a_rollout_replaces_the_open_one(self):
+        self.deploy("four")
+        self.assertEqual(["qvtd ROLLOUT_REPLACED", "qvtd ROLLOUT_STARTED"], self.last_entries(2))
+        self.ctl("rollout", "start", "shop", "three", "--replace", "--who", "ann")
+        self.assertEqual(["ann ROLLOUT_REPLACED", "ann ROLLOUT_STARTED"], self.last_entries(2))
+
+    def test_a_skip_starts_a_rollout_in_the_name_of_the_operator(self):
+        self.deploy("four")
+        self.ctl("rollout", "skip", "shop", "three", "--why", "fix", "--who", "ann")
+        self.assertRegex(self.ctl("audit"), "ann +SKIP_ORDERED .*\n.* ann +ROLLOUT_REPLACED .*\n.* ann +ROLLOUT_STARTED")
+
+    def test_the_tracker_says_whose_skip_has_waited_for_the_build(self):
+        self.ctl("rollout", "skip", "shop", "four", "--why", "fix", "--who", "ann")
+        self.deploy("four")
+        self.assertRegex(self.ctl("rollout", "status", "3"), r"qvtd +ROLLOUT_STARTED .*\(ordered by ann\)")
+
+
 class WatchedKinds(harness.TestCase):
     def setUp(self):
         super().setUp()
