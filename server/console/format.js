@@ -2,8 +2,8 @@
 
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-const ENUM =
-  /^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|RESULT|EVENT|REASON|MODE)|OTHER_CONTENTS|BAD_VERSION_ACTION|VERDICT|SELECTOR|BALANCE|STANDING|PROBLEM_KIND)_/;
+const ENUM = new RegExp(String.raw`^(SILO_STATUS|SCHEDULING|\w+?_(STATE|PHASE|PINS|RESULT|EVENT|REASON|MODE)|`
+  + 'OTHER_CONTENTS|BAD_VERSION_ACTION|VERDICT|SELECTOR|BALANCE|STANDING|PROBLEM_KIND)_');
 
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
@@ -20,8 +20,10 @@ export const endsWithKey = name => /@[\da-f]{6,16}$/.test(name);
 /** Such as `a1b2c3d (2.4.0)`. @param {string | undefined} name that of a build @param {string} [version] */
 export const withVersion = (name, version) => version ? `${name} (${version})` : name;
 
+const ALL_DECIMALS = new Intl.NumberFormat('en', { maximumFractionDigits: 20 });
+
 /** @param {string | number} value */
-export const number = (value = 0) => Number(value).toLocaleString('en');
+export const number = (value = 0) => ALL_DECIMALS.format(Number(value));
 
 /** @param {string | number | undefined} value @param {string} one @param {string} many */
 export const count = (value, one, many = `${one}s`) => `${number(value)} ${Number(value) === 1 ? one : many}`;
@@ -29,7 +31,7 @@ export const count = (value, one, many = `${one}s`) => `${number(value)} ${Numbe
 /** @param {number} basisPoints */
 export const percent = (basisPoints = 0) => `${Math.round(basisPoints) / 100}%`;
 
-/** @param {string} text a google.protobuf.Duration */
+/** Rounds, so it suits only ages and remaining times. @param {string} text a google.protobuf.Duration */
 export function duration(text = '0s') {
   const seconds = Math.ceil(parseFloat(text));
   if (seconds < 120) return `${seconds} s`;
@@ -37,12 +39,33 @@ export function duration(text = '0s') {
   return seconds < 172800 ? `${Math.round(seconds / 360) / 10} h` : `${Math.round(seconds / 8640) / 10} d`;
 }
 
-/** @param {Message<'RolloutStep'>} step */
-export const stepLength = ({ time, approval }) => [
-  (!approval || parseFloat(time ?? '0s') > 0) && `for ${duration(time ?? '120s')}`, approval && 'until approved'].filter(Boolean).join(' and ');
+const UNITS = [{ name: 'd', seconds: 86400 }, { name: 'h', seconds: 3600 }, { name: 'min', seconds: 60 }];
+
+/** For a time that somebody has set: `2 min 20 s`, `90 min` or `0.25 s`. @param {string} text a google.protobuf.Duration */
+export function exactDuration(text = '0s') {
+  const [whole, decimals = ''] = text.replace('s', '').split('.');
+  const fraction = `.${decimals}`.replace(/\.?0*$/, '');
+  const total = Number(whole);
+
+  const parts = [];
+  let rest = total;
+  for (const { name, seconds } of UNITS.filter(unit => total >= 2 * unit.seconds)) {
+    if (rest >= seconds) parts.push(`${Math.floor(rest / seconds)} ${name}`);
+    rest %= seconds;
+  }
+  if (rest > 0 || fraction || parts.length === 0) parts.push(`${rest}${fraction} s`);
+  return parts.join(' ');
+}
+
+/** @param {Message<'RolloutStep'>} step @param {(time: string) => string} timeText `duration`, if the time is a remaining one */
+export const stepLength = ({ time, approval }, timeText = exactDuration) => [
+  (!approval || parseFloat(time ?? '0s') > 0) && `for ${timeText(time ?? '120s')}`, approval && 'until approved'].filter(Boolean).join(' and ');
 
 /** @param {Message<'RolloutStep'>[]} steps */
 export const stepsText = steps => steps.map(step => `${percent(step.basisPoints)} ${stepLength(step)}`).join(', ');
+
+/** @param {Message<'Ramp'>} ramp */
+export const rampText = ({ basisPoints, targetVersion, typedTargetVersion }) => `${percent(basisPoints)} to ${typedTargetVersion ?? targetVersion}`;
 
 /** Keeps a list short that has a sentence for each actor type. @param {string[]} sentences */
 export const firstFew = sentences => sentences.length > 4 ? [...sentences.slice(0, 3), `And ${number(sentences.length - 3)} more.`] : sentences;

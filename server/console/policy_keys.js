@@ -1,5 +1,5 @@
 // The keys in the `rollout` of a policy, one row each. The check of types fails if openapi.json has a key without a row.
-import { stepsText, words } from './format.js';
+import { exactDuration, stepsText, words } from './format.js';
 
 /** @typedef {Exclude<keyof Message<'RolloutPolicy'>, 'zeroKeys' | 'tolerate'> | `tolerate.${keyof Message<'Tolerance'>}`} RolloutKey */
 
@@ -11,7 +11,7 @@ export const ROLLOUT_KEYS = {
   keepCurrent: { label: 'Keep current silos', text: ({ keepCurrent }) => keepCurrent && 'yes', builtIn: 'no' },
   maxLoad: { label: 'Max load', text: ({ maxLoad }) => maxLoad?.toString(), builtIn: '2' },
   'tolerate.failures': { label: 'Tolerate failures', text: ({ tolerate }) => tolerate?.failures, builtIn: 'none' },
-  'tolerate.latency': { label: 'Tolerate latency', text: ({ tolerate }) => tolerate?.latency, builtIn: 'none' },
+  'tolerate.latency': { label: 'Tolerate latency', text: ({ tolerate }) => tolerate?.latency && exactDuration(tolerate.latency), builtIn: 'none' },
   'tolerate.endpoints': { label: 'Tolerate endpoints', text: ({ tolerate }) => tolerate?.endpoints.join(', '), builtIn: 'none' },
 };
 

@@ -2,7 +2,7 @@
 import { askFor } from './answers.js';
 import { policyNamed, serviceNamed, silos } from './cluster.js';
 import { h } from './dom.js';
-import { number, percent, words } from './format.js';
+import { number, rampText, words } from './format.js';
 import { badge, card, command, table, whenAnswered } from './parts.js';
 import { ROLLOUT_KEYS } from './policy_keys.js';
 
@@ -24,7 +24,7 @@ const FIELDS = [
   { field: 'range', label: 'Range', text: ({ range }) => range },
   { field: 'selector', label: 'Selector', text: ({ selector }) => words(selector) },
   { field: 'noOlder', label: 'No older version', text: ({ noOlder }) => noOlder ? 'yes' : 'no' },
-  { field: 'ramp', label: 'Ramp', text: ({ ramp }) => ramp && `${percent(ramp.basisPoints)} to ${ramp.targetVersion}` },
+  { field: 'ramp', label: 'Ramp', text: ({ ramp }) => ramp && rampText(ramp) },
   { field: 'minReady', label: 'Least eligible silos', text: ({ minReady }) => number(minReady) },
   { field: 'otherContents', label: 'Other contents', text: ({ otherContents }) => words(otherContents) },
   { field: 'balance', label: 'Balance of homes', text: ({ balance }) => words(balance) },

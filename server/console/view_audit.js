@@ -1,62 +1,78 @@
 // Who made which administrative change, the newest first.
 import { ask } from './answers.js';
 import { inCluster, list } from './api.js';
+import { changesOf, rejectedBuildOf } from './changes.js';
 import { basisPointsOf, buildName, connection, isOpen, releaseName } from './cluster.js';
 import { h } from './dom.js';
 import { decisionOf, reasonOf } from './findings.js';
 import { percent, time, words } from './format.js';
 import { badge, command, field, heading, search, table, whenAnswered } from './parts.js';
-import { policyText } from './policy_text.js';
 import { parameter, setParameters, to } from './route.js';
 import { searchIn, versionsIn } from './search.js';
 
-/** @param {Partial<Message<'AuditedRecord'>>} record */
-function describe({ silo, rollout, drain, policy, actorType, service } = {}) {
-  if (service) {
-    const builds = service.builds.filter(build => build.slots).map(build => `build ${buildName(build)}`);
-    return [...builds, service.skip && `skip for ${service.skip.build ?? 'the next build'}`].filter(Boolean).join(', ');
-  }
-  if (silo) return words(silo.status === 'SILO_STATUS_DEAD' ? silo.status : silo.scheduling);
-  if (rollout) return isOpen(rollout) ? `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}` : words(rollout.state);
-  if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
-  return policy ? policyText(policy) : words(drain?.phase).replace('announced', 'draining');
+/** @typedef {Message<'AuditEntry'>} Entry */
+
+/** @param {Entry} entry */
+function whatOf({ event, before, after }) {
+  if (event === 'CHANGE_EVENT_CLUSTER_CREATED') return 'store lost';
+  if (!after?.drain || after.drain.phase === before?.drain?.phase) return words(event);
+  return after.drain.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for';
 }
 
-/** @param {Message<'AuditEntry'>} entry */
-export function inWords(entry) {
-  const { rollout, drain } = entry.after ?? {};
-  const what = words(entry.event).replace('drain changed', drain?.phase === 'DRAIN_PHASE_CANCELLED' ? 'drain cancelled' : 'drain asked for');
-  const isStop = what === 'rollout frozen' || what === 'rollout rolled back';
-  const why = rollout?.reason && entry.why === rollout.reason ? reasonOf(rollout) : entry.why;
-  return { when: time(entry.time), who: entry.who ?? 'not named', what, why: why ?? (rollout && isStop ? decisionOf(rollout) : ''),
-    change: [...new Set([describe(entry.before), describe(entry.after)])].filter(Boolean).join(' → ') };
+/** An operator who gives no reason does not get that of the tracker, or of another operator. @param {Entry} entry */
+function whyOf({ event, who, why, after }) {
+  const rollout = after?.rollout;
+  if (why) return rollout && why === rollout.reason ? reasonOf(rollout) : why;
+  const isStop = event === 'CHANGE_EVENT_ROLLOUT_FROZEN' || event === 'CHANGE_EVENT_ROLLOUT_ROLLED_BACK';
+  return rollout && isStop && who === 'qvtd' ? decisionOf(rollout) : '';
+}
+
+/** @param {Rollout} rollout */
+const stateText = rollout => isOpen(rollout) ? `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}` : words(rollout.state);
+
+/** For a rollout's timeline, whose entries lack the record from before. So `change` only says what the rollout became. @param {Entry} entry */
+export const inWords = entry => ({ what: whatOf(entry), why: whyOf(entry), change: entry.after?.rollout ? stateText(entry.after.rollout) : '' });
+
+/** The id of the silo, or the name of the service or actor type, that is the entry's key. @param {Entry} entry */
+function nameOf({ kind, key = '' }) {
+  if (kind === 'RECORD_KIND_SETTING' || kind === 'RECORD_KIND_ROLLOUT') return '';
+  return kind === 'RECORD_KIND_HOMES' ? key.slice(key.indexOf('/') + 1) : key;
+}
+
+/** @param {Entry} entry */
+function ofText(entry) {
+  if (entry.after?.rollout) return releaseName(entry.after.rollout);
+  const rejected = rejectedBuildOf(entry);
+  return rejected ? `${entry.key} ${buildName(rejected)}` : nameOf(entry) || 'the cluster';
 }
 
 /**
- * @param {Message<'AuditEntry'>} entry @param {string} head the first cells of its line @param {string} details the others
+ * @param {Entry} entry @param {string} head the first cells of its line @param {string} details the others
  * @returns {import('./search.js').Subject}
  */
-function subjectOf({ kind, key = '', after }, head, details) {
-  const { rollout, silo } = after ?? {};
-  const isKeyedByName = ['RECORD_KIND_POLICY', 'RECORD_KIND_ACTOR_TYPE', 'RECORD_KIND_SERVICE'].includes(kind ?? '');
-  const builds = [rollout?.fromBuild, rollout?.targetBuild].flatMap(build => [buildName(build), build?.version ?? '']);
+function subjectOf(entry, head, details) {
+  const { rollout, silo } = entry.after ?? {};
+  const builds = [rollout?.fromBuild, rollout?.targetBuild, rejectedBuildOf(entry)].filter(build => build !== undefined);
   return {
     types: rollout?.actorTypes.map(({ actorType: type, targetVersion }) => ({ type, version: targetVersion || rollout.targetVersion })),
-    names: [isKeyedByName ? key : '', rollout?.service ?? silo?.service ?? ''],
-    versions: [...builds, rollout?.targetVersion ?? '', ...versionsIn(details)],
+    names: [entry.who, nameOf(entry), rollout?.service, silo?.service, silo?.buildId, ...builds.map(buildName)].map(name => name ?? ''),
+    versions: [...builds.flatMap(build => [buildName(build), build.version ?? '']), rollout?.targetVersion ?? '', ...versionsIn(details)],
     text: `${head} ${details}`,
   };
 }
 
-/** @param {Message<'AuditEntry'>} entry */
+/** @param {Entry} entry */
 function lineOf(entry) {
-  const { when, who, what, change, why } = inWords(entry);
+  const [when, who, what, of] = [time(entry.time), entry.who ?? 'not named', whatOf(entry), ofText(entry)];
+  const changes = changesOf(entry);
+  const why = whyOf(entry);
   const rollout = entry.after?.rollout;
-  const key = entry.kind === 'RECORD_KIND_SETTING' || !entry.key ? 'the cluster' : entry.key;
-  const of = rollout ? releaseName(rollout) : key;
-  return { number: entry.number, subject: subjectOf(entry, [when, who, what, of].join(' '), `${change} ${why}`),
-    cells: [when, who, what, rollout ? h('a', { href: to('rollout', { number: rollout.number }) }, of) : of, change,
-      [why, entry.forced && [' ', badge('forced')]]] };
+  return {
+    number: entry.number,
+    subject: subjectOf(entry, [when, who, what, of].join(' '), [...changes, why].join(' ')),
+    cells: [when, who, what, rollout ? h('a', { href: to('rollout', { number: rollout.number }) }, of) : of,
+      changes.map(change => h('div', {}, change)), [why, entry.forced && [' ', badge('forced')]]],
+  };
 }
 
 /** Makes a loader that asks only for the entries that it does not have yet. @param {Query} filter */

@@ -133,7 +133,7 @@ scenes({
     await see(page.getByRole('row', { name: 'rollout frozen' }), '<b>prices</b>');
     await see(page.getByRole('row', { name: 'Type7 ' }), '7.0.0 to 7.1.0');
     await follow(page, 'Audit log');
-    await see(page, 'steps: 10% until approved');
+    await see(page, 'steps: not set → 10% until approved');
     for (const [label, value, gone] of [['Actor type', 'Type7', 'policy set'], ['Until', '2020-01-01T00:00', 'rollout approved']]) {
       await see(page, 'rollout approved');
       await page.getByLabel(label).fill(value);

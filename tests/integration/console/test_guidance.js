@@ -17,22 +17,22 @@ const fieldsOf = (schema, prefix = '') => Object.entries(schema.properties).flat
 
 const FULL_POLICY = {
   mode: 'COMPATIBILITY_MODE_RANGE', selector: 'SELECTOR_LATEST', range: '>=1.0.0', ramp: { targetVersion: 'v2.1.0', basisPoints: 700 }, minReady: 0,
-  otherContents: 'OTHER_CONTENTS_REFUSE', noOlder: false, balance: 'BALANCE_COUNT', inherits: true,
+  otherContents: 'OTHER_CONTENTS_REFUSE', noOlder: false, balance: 'BALANCE_COUNT', inherits: false,
   rollout: {
     steps: [{ basisPoints: 1000, time: '600s', approval: true }, { basisPoints: 10000 }], onBadVersion: 'BAD_VERSION_ACTION_FREEZE',
     requireComparison: true, keepCurrent: true, maxLoad: 3.5, tolerate: { failures: '0.5%', latency: '0.256s', endpoints: ['GET /<b>/*', '/old'] },
   },
 };
 
-/** How the audit view shows each field of FULL_POLICY. */
+/** How the audit view shows each field of FULL_POLICY, apart from the words "not set →". */
 const SHOWN = {
   mode: 'mode: range', selector: 'selector: latest', range: 'range: >=1.0.0', minReady: 'min ready: 0', otherContents: 'other contents: refuse',
-  noOlder: 'no older: false', balance: 'balance: count', inherits: 'inherits: true',
+  noOlder: 'no older: false', balance: 'balance: count', inherits: 'inherits: true → false',
   'ramp.basisPoints': 'ramp: 7%', 'ramp.targetVersion': '2.1.0', 'ramp.typedTargetVersion': 'to v2.1.0',
   'rollout.steps.basisPoints': 'steps: 10%', 'rollout.steps.time': 'for 10 min', 'rollout.steps.approval': 'until approved',
   'rollout.onBadVersion': 'on bad version: freeze', 'rollout.requireComparison': 'require comparison: true',
   'rollout.keepCurrent': 'keep current: true', 'rollout.maxLoad': 'max load: 3.5', 'rollout.tolerate.failures': 'tolerate failures: 0.5%',
-  'rollout.tolerate.latency': 'tolerate latency: 0.256s', 'rollout.tolerate.endpoints': 'tolerate endpoints: "GET /<b>/*" and "/old"',
+  'rollout.tolerate.latency': 'tolerate latency: 0.256 s', 'rollout.tolerate.endpoints': 'tolerate endpoints: "GET /<b>/*" and "/old"',
 };
 
 /** No stored policy has `inherited`. The column "Of" has the name. A second policy proves `zeroKeys`. */
@@ -63,10 +63,14 @@ scenes({
     await tracker.call('PUT', 'actor-types/Full/policy', { policy: FULL_POLICY });
     await tracker.call('PUT', 'actor-types/Zeros/policy', { policy: { inherits: true, rollout: { keepCurrent: false, maxLoad: 0 } } });
     const page = await open(tracker, '#audit');
-    const changeOf = name => page.getByRole('row', { name }).getByRole('cell').nth(4).textContent();
+    async function changeOf(name) {
+      const lines = page.getByRole('row', { name }).getByRole('cell').nth(4).locator('div');
+      await lines.first().waitFor();
+      return (await lines.allTextContents()).join(', ').replaceAll('not set → ', '');
+    }
     const change = await changeOf('Full');
     assert.deepEqual(Object.values(SHOWN).filter(text => !change.includes(text)), [], change);
-    assert.equal(await changeOf('Zeros'), 'inherits: true, keep current: false, max load: 0');
+    assert.equal(await changeOf('Zeros'), 'keep current: false, max load: 0');
 
     await page.route('**/audit*', async route => {
       const json = await (await route.fetch()).json();
@@ -75,7 +79,7 @@ scenes({
       await route.fulfill({ json });
     });
     await page.reload();
-    assert.equal(await changeOf('Zeros'), 'inherits: false, keep current: false, max load: 0, later key inner part: 7');
+    assert.equal(await changeOf('Zeros'), 'keep current: false, max load: 0, later key inner part: 7, inherits: true → false');
     await page.unrouteAll({ behavior: 'wait' });
   },
 
