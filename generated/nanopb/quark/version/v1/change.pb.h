@@ -173,7 +173,8 @@ typedef struct _quark_version_v1_AuditEntry {
     pb_callback_t who;
     pb_callback_t why;
     quark_version_v1_ChangeEvent event;
-    /* The record that changed. Of a silo, only its scheduling and status are kept. */
+    /* The record that changed. Of a silo, an entry keeps the status, the scheduling if the write has set it, and the fields, labels
+ and actor types that the write has changed. Entries stored by 0.10.0 or earlier have only the status and the scheduling. */
     quark_version_v1_RecordKind kind;
     pb_callback_t key;
     /* The record before the change. Absent if there was none. */

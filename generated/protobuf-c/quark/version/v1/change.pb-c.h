@@ -320,7 +320,8 @@ struct  Quark__Version__V1__AuditEntry
   char *why;
   Quark__Version__V1__ChangeEvent event;
   /*
-   * The record that changed. Of a silo, only its scheduling and status are kept.
+   * The record that changed. Of a silo, an entry keeps the status, the scheduling if the write has set it, and the fields, labels
+   * and actor types that the write has changed. Entries stored by 0.10.0 or earlier have only the status and the scheduling.
    */
   Quark__Version__V1__RecordKind kind;
   char *key;
