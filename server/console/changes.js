@@ -1,6 +1,6 @@
 // What an audit entry has changed. Each kind of record becomes a list of keys with their values in words, and the lists from
 // before and after the change are compared. The lists leave out what the tracker measures or derives, such as calls and sizes.
-import { basisPointsOf, buildName, isOpen, silos, stepStateOf } from './cluster.js';
+import { basisPointsOf, BLOCK_SLOTS, buildName, isOpen, silos, stepStateOf } from './cluster.js';
 import { reasonOf } from './findings.js';
 import { count, exactDuration, fingerprint, number, percent, time, words } from './format.js';
 import { policyKeys } from './policy_text.js';
@@ -9,7 +9,6 @@ import { policyKeys } from './policy_text.js';
 /** @typedef {Message<'AuditEntry'>} Entry */
 
 const NOT_SET = 'not set';
-const SLOTS_IN_BLOCK = 32;
 
 /** @param {boolean} [isOn] */
 const yesOrNo = isOn => isOn ? 'yes' : 'no';
@@ -133,9 +132,9 @@ const slotText = ({ holder, target, cancelled, pinned, fromStorage }) => [
 
 /** @param {Partial<Message<'HomeBlock'>>} homes @param {number} block its number @returns {Keys} */
 function homesKeys({ groups = [] } = {}, block) {
-  return Object.fromEntries(Array.from({ length: SLOTS_IN_BLOCK }, (_, bit) => {
+  return Object.fromEntries(Array.from({ length: BLOCK_SLOTS }, (_, bit) => {
     const group = groups.find(({ slots = 0 }) => slots & (1 << bit));
-    return [`slot ${block * SLOTS_IN_BLOCK + bit}`, group && slotText(group)];
+    return [`slot ${block * BLOCK_SLOTS + bit}`, group && slotText(group)];
   }));
 }
 

@@ -11,7 +11,10 @@ export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_
 /** @type {Record<string, string>} */
 const WEB_WORDS = { 'actor type': 'type', 'Actor type': 'Type', actor: 'user', Actor: 'User', call: 'request', Call: 'Request' };
 
-/** Behind a proxy, texts say users and requests. @param {Rollout | undefined} rollout @param {string} text without names, which must not change */
+/**
+ * Behind a proxy, texts say users and requests.
+ * @param {Pick<Rollout, 'proxied'> | undefined} rollout @param {string} text without names, which must not change
+ */
 export const worded = (rollout, text) => rollout?.proxied ? text.replace(/\b([Aa]ctor( type)?|[Cc]all)(?=s?\b)/g, word => WEB_WORDS[word]) : text;
 
 /** Whether the name of a build ends with digits of its key, as `latest@3fa9c1` does. @param {string} name */

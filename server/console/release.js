@@ -57,7 +57,7 @@ export const badges = rollout => [badge(rollout.undone ? 'undone' : words(rollou
 export function steps(rollout, type) {
   const now = rollout.state === 'ROLLOUT_STATE_COMPLETED' ? rollout.steps.length : rollout.step ?? 0;
   const progress = isOpen(rollout) && progressOf(rollout) || undefined;
-  const timeLeft = lacksApproval(rollout) ? stepLength({ time: progress?.stepLeft, approval: true }) : `${duration(progress?.stepLeft)} left`;
+  const timeLeft = lacksApproval(rollout) ? stepLength({ time: progress?.stepLeft, approval: true }, duration) : `${duration(progress?.stepLeft)} left`;
   const left = stepStateOf(rollout)?.passed ? 'the step has passed' : timeLeft;
   const rest = rollout.state === 'ROLLOUT_STATE_RUNNING' ? left : 'stopped';
   const ofSet = progress && shareNow(rollout, type) !== percent(basisPointsOf(rollout)) ? ` (${percent(basisPointsOf(rollout))} is set)` : '';

@@ -7,7 +7,7 @@ import { h } from './dom.js';
 import { unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
 import { countsVotes, crashesOf, decisionOf, failedWords, questionOf, shareOf, suspicionsOf } from './findings.js';
-import { count, duration, firstFew, number, percent, stepsText, time, worded, words } from './format.js';
+import { count, duration, exactDuration, firstFew, number, percent, stepsText, time, worded, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table, warningNotices } from './parts.js';
 import { problems } from './problems.js';
 import { advice, sentence } from './reach.js';
@@ -130,7 +130,7 @@ export function drainsView() {
   const rows = livingSilos().flatMap(silo => drainOf(silo) ?? []).map(drain => {
     const now = byId.get(drain.siloId);
     return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
-      actorsLeft(now ?? drain), time(drain.startedAt), duration(drain.timeout),
+      actorsLeft(now ?? drain), time(drain.startedAt), exactDuration(drain.timeout),
       row(now?.waitsFor && !now.queuePosition ? `It waits for ${advice(now.waitsFor)}.` : phaseText(drain),
         now?.queuePosition ? ` Place ${now.queuePosition} in the queue: ${advice(now.waitsFor)}` : undefined, buttons([cancelDrain(drain)]))];
   });

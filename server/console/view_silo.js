@@ -5,7 +5,7 @@ import { buildNameOf, buildsBySilo } from './builds.js';
 import { drainOf, hasLeft, isAlive, serviceOf, siloNamed } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { ago, count, duration, endpoint, fingerprint, time, words } from './format.js';
+import { ago, count, endpoint, exactDuration, fingerprint, time, words } from './format.js';
 import { badge, card, chip, command, facts, heading, note, row, serviceLink, siloBadges, siloLink, table, typeLink, versionChip } from './parts.js';
 import { problems, problemsCard } from './problems.js';
 import { showCalls, sumCalls } from './recent_calls.js';
@@ -37,7 +37,7 @@ function details(silo) {
     Region: silo.regionId, Zone: silo.zoneId,
     Registered: time(silo.registeredAt), 'Last heartbeat': ago(lastHeartbeat), [hasLeft(silo) ? 'Left' : 'Dead since']: time(silo.deadSince),
     End: endOf(silo), 'Last crash': time(silo.crashedAt),
-    Lease: duration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
+    Lease: exactDuration(silo.leaseTtl), Drain: drain && badge(words(drain.phase)), Health: health && healthText(health),
     Activity: activity && `${count(activity.actors, 'actor')}, ${count(activity.callsInFlight, 'call')} running`,
     'Last minute': recentCalls && showCalls(sumCalls([recentCalls])),
     Labels: Object.entries(silo.labels).map(label => label.join('=')).join(', '),

@@ -219,7 +219,7 @@ scenes({
     await act(page, `Reject: orders ${NEW}`, why);
     assert.equal(current(), OLD);
     await follow(page, 'Audit log');
-    await see(row(page, 'build rejected'), `build ${NEW} → build ${OLD}`);
+    await see(row(page, 'build rejected'), `current build: ${NEW} → ${OLD}`);
   },
 
   async 'builds are told apart as the tracker does it, and silos without a service count for the one that replaces them'({ start, open }) {
