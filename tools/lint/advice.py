@@ -13,7 +13,7 @@ TESTS = "tests/integration/qvtctl/test_advice.py"
 
 # These kinds print no command, not even one that shows details.
 WITHOUT_COMMAND = {"UNSPECIFIED", "STORE_SILENT", "STORE_REFUSES_WRITES", "STORE_HANGS", "ZONE_LOST", "PROXY_SILENT",
-                   "ALL_CHECKS_FAIL", "STORE_VOLATILE", "HOMES_ON_HOLD"}
+                   "ALL_CHECKS_FAIL", "STORE_VOLATILE", "HOMES_ON_HOLD", "TRACKER_SILENT"}
 
 
 def find_untested_kinds(root: Path) -> list[str]:
