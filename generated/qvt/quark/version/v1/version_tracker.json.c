@@ -564,6 +564,7 @@ static const struct json_field quark_version_v1_tracker_info_fields[] = {
     {"version", ",\"version\":", NULL, NULL},
     {"seenAt", ",\"seenAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"silent", ",\"silent\":", NULL, NULL},
+    {"startedAt", ",\"startedAt\":", &google_protobuf_timestamp_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_tracker_info_json_type = {
     &quark__version__v1__tracker_info__descriptor, quark_version_v1_tracker_info_fields, false, NULL, NULL};
@@ -1027,6 +1028,7 @@ static const struct json_field quark_version_v1_actor_type_version_fields[] = {
     {"unserved", ",\"unserved\":", NULL, NULL},
     {"unservedAgo", ",\"unservedAgo\":", &google_protobuf_duration_json_type, NULL},
     {"rest", ",\"rest\":", NULL, NULL},
+    {"calledBy", ",\"calledBy\":", &quark_version_v1_caller_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_actor_type_version_json_type = {
     &quark__version__v1__actor_type_version__descriptor, quark_version_v1_actor_type_version_fields, false, NULL, NULL};
@@ -1452,6 +1454,7 @@ static const struct json_field quark_version_v1_demand_count_fields[] = {
     {"withoutActor", ",\"withoutActor\":", NULL, NULL},
     {"served", ",\"served\":", NULL, NULL},
     {"labels", ",\"labels\":", NULL, NULL},
+    {"selector", ",\"selector\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_demand_count_json_type = {
     &quark__version__v1__demand_count__descriptor, quark_version_v1_demand_count_fields, false, NULL, NULL};

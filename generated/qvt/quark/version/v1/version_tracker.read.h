@@ -28,6 +28,8 @@ struct tracker_info_fields {
     int64_t seen_at_us;
     bool has_seen_at;
     bool silent;
+    int64_t started_at_us;
+    bool has_started_at;
 };
 
 static inline bool tracker_info_read(struct tracker_info_fields *out, qvt_slice bytes)
@@ -66,6 +68,12 @@ static inline bool tracker_info_read(struct tracker_info_fields *out, qvt_slice 
         case TRACKER_INFO_FIELD_SILENT:
             if (field.type == WIRE_VARINT) {
                 out->silent = (bool)field.value;
+            }
+            break;
+        case TRACKER_INFO_FIELD_STARTED_AT:
+            if (field.type == WIRE_BYTES) {
+                out->started_at_us = wire_read_time_us(field.bytes);
+                out->has_started_at = true;
             }
             break;
         default: break;
