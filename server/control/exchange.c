@@ -114,10 +114,9 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
 }
 
 /* An empty value replaces the last one, and expires at once. */
-void exchange_withdraw(const struct exchange *exchange)
+void exchange_withdraw(const struct exchange *exchange, const char *tracker)
 {
-    (void)!replica_publish(exchange->context.replica, exchange->context.tracker, exchange->subject->key,
-                           qvt_slice_text(""), 1);
+    (void)!replica_publish(exchange->context.replica, tracker, exchange->subject->key, qvt_slice_text(""), 1);
 }
 
 /* If the store failed, the next turn asks again. */

@@ -47,8 +47,9 @@ typedef void (*exchange_on_done)(void *data, qvt_status status);
  * loaded. */
 void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *data);
 
-/* Deletes this tracker's value, if the store answers. For a moment, the others may read it as an empty value. */
-void exchange_withdraw(const struct exchange *exchange);
+/* Deletes the value of the tracker with this id, if the store answers. For a moment, trackers may read it as an empty
+ * value. */
+void exchange_withdraw(const struct exchange *exchange, const char *tracker);
 
 /* Publishes and reads if the exchange last did so at least every_us ago. */
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);

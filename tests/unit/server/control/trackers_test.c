@@ -2,10 +2,12 @@
 #include "server/control/trackers.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include <CUnit/CUnit.h>
 
 #include "base/utf8.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "server/store/store_base.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
@@ -74,6 +76,11 @@ static const char *listed(void)
     return text;
 }
 
+static size_t count_silent(void)
+{
+    return trackers_find_silent(&trackers[0], store_wall_us(world.store)).count;
+}
+
 static void crashed_tracker_is_silent_after_30_s_and_gone_after_10_minutes(void)
 {
     set_up();
@@ -82,13 +89,16 @@ static void crashed_tracker_is_silent_after_30_s_and_gone_after_10_minutes(void)
 
     run_s(29, 2);
     EXPECT_TEXT(listed(), "c b a");
+    EXPECT_EQUAL(count_silent(), 0);
     run_s(1, 2);
     EXPECT_TEXT(listed(), "c b a!");
+    EXPECT_EQUAL(count_silent(), 1);
 
     run_s(565, 2);
     EXPECT_TEXT(listed(), "c b a!");
     run_s(10, 2);
     EXPECT_TEXT(listed(), "c b");
+    EXPECT_EQUAL(count_silent(), 0);
     tear_down();
 }
 
@@ -121,29 +131,120 @@ static void malformed_entry_is_left_out(void)
     tear_down();
 }
 
-static void entries_of_many_crashes_do_not_hide_a_running_tracker(void)
+/* Starts a tracker that writes its entry once, and then crashes or stops in order. */
+static void run_briefly(const char *id, const struct tracker_identity *identity, bool stops_in_order)
 {
-    static const struct tracker_identity CRASHING = {"host-0", "10.0.0.9:7070", "1.0.0"};
-    set_up();
-    for (unsigned i = 0; i < 2 * TRACKERS_LISTED_MAX; i++) {
-        char id[16];
-        struct trackers crashing;
-        (void)snprintf(id, sizeof id, "crash-%u", i);
-        trackers_init(&crashing, &CRASHING, (struct control_context){world.replica, world.store, id});
-        trackers_turn(&crashing, world.clock.monotonic_us);
-        trackers_deinit(&crashing);
+    struct trackers brief;
+    virtual_clock_advance_ms(&world.clock, 1);
+    trackers_init(&brief, identity, (struct control_context){world.replica, world.store, id});
+    trackers_turn(&brief, world.clock.monotonic_us);
+    if (stops_in_order) {
+        trackers_leave(&brief);
     }
-    run_s(1, 3);
+    trackers_deinit(&brief);
+}
 
-    get_cluster_status_response *status = read_status();
-    EXPECT_EQUAL_FATAL(status->n_trackers, 1 + TRACKERS_LISTED_MAX);
-    EXPECT_TEXT(status->trackers[TRACKERS_LISTED_MAX - 1]->address, "10.0.0.1:7070");
-    EXPECT_TEXT(status->trackers[TRACKERS_LISTED_MAX]->host, "host-2");
-    protobuf_c_message_free_unpacked(&status->base, NULL);
+static void replaced_tracker_leaves_the_list_for_good(void)
+{
+    set_up();
+    run_s(10, 3);
+    run_briefly("next", &IDENTITIES[2], false);
+    run_s(5, 2);
+    EXPECT_TEXT(listed(), "c b next");
+
+    run_briefly("last", &IDENTITIES[2], true);
+    run_s(40, 2);
+    EXPECT_TEXT(listed(), "c b");
+    EXPECT_EQUAL(count_silent(), 0);
+    tear_down();
+}
+
+static void tracker_of_the_last_release_replaces_one_too(void)
+{
+    set_up();
+    run_s(10, 3);
+    run_s(30, 2);
+    EXPECT_TEXT(listed(), "c b a!");
+
+    struct buf value = BUF_INIT;
+    struct encoder encoder = {.out = &value};
+    encode_text(&encoder, TRACKER_INFO_FIELD_ID, "old");
+    encode_text(&encoder, TRACKER_INFO_FIELD_HOST, IDENTITIES[2].host);
+    encode_text(&encoder, TRACKER_INFO_FIELD_ADDRESS, IDENTITIES[2].address);
+    encode_time_us(&encoder, TRACKER_INFO_FIELD_SEEN_AT, store_wall_us(world.store));
+    EXPECT_EQUAL(replica_publish(world.replica, "old", "trackers", buf_slice(&value), 60000), QVT_OK);
+    buf_deinit(&value);
+
+    run_s(5, 2);
+    EXPECT_TEXT(listed(), "c b old");
+    tear_down();
+}
+
+static void another_host_with_the_same_address_replaces_nobody(void)
+{
+    static const struct tracker_identity ELSEWHERE = {"host-4", "10.0.0.2:7070", "1.0.0"};
+    set_up();
+    run_s(10, 3);
+    run_s(30, 2);
+    run_briefly("other", &ELSEWHERE, false);
+    run_s(5, 2);
+    EXPECT_TEXT(listed(), "c b a! other");
+    tear_down();
+}
+
+static void two_running_trackers_with_one_host_and_address_are_both_listed(void)
+{
+    set_up();
+    trackers[2].identity = &IDENTITIES[1];
+    run_s(10, 2);
+    run_s(10, 3);
+    EXPECT_TEXT(listed(), "c a b");
+
+    run_s(35, 2);
+    EXPECT_TEXT(listed(), "c a! b");
+    tear_down();
+}
+
+static void crash_loop_with_new_names_gets_few_rows_and_hides_no_running_tracker(void)
+{
+    set_up();
+    run_s(10, 3);
+    for (unsigned i = 0; i < 200; i++) {
+        struct tracker_identity identity = {"", "0.0.0.0:7070", "1.0.0"};
+        (void)snprintf(identity.host, sizeof identity.host, "pod-%03u", i);
+        run_briefly(identity.host + strlen("pod-"), &identity, false);
+    }
+
+    run_s(5, 3);
+    EXPECT_TEXT(listed(), "c b a 195 196 197 198 199");
+    run_s(30, 3);
+    EXPECT_TEXT(listed(), "c b a 195! 196! 197! 198! 199!");
+    EXPECT_EQUAL(count_silent(), 200);
+    tear_down();
+}
+
+static void tracker_that_could_not_read_the_store_blames_no_other(void)
+{
+    set_up();
+    run_s(10, 3);
+    run_s(40, 0);
+    EXPECT_TEXT(listed(), "c b! a!");
+    EXPECT_EQUAL(count_silent(), 0);
+
+    /* It is the first to reach the store again. */
+    run_s(4, 1);
+    EXPECT_EQUAL(count_silent(), 0);
+    run_s(7, 2);
+    EXPECT_EQUAL(count_silent(), 1);
     tear_down();
 }
 
 SUITE_MAIN("server/control/trackers", SUITE_CASE(crashed_tracker_is_silent_after_30_s_and_gone_after_10_minutes),
            SUITE_CASE(tracker_that_stops_in_order_leaves_the_list),
            SUITE_CASE(store_that_is_not_shared_lists_no_tracker), SUITE_CASE(malformed_entry_is_left_out),
-           SUITE_CASE(entries_of_many_crashes_do_not_hide_a_running_tracker))
+           SUITE_CASE(replaced_tracker_leaves_the_list_for_good),
+           SUITE_CASE(tracker_of_the_last_release_replaces_one_too),
+           SUITE_CASE(another_host_with_the_same_address_replaces_nobody),
+           SUITE_CASE(two_running_trackers_with_one_host_and_address_are_both_listed),
+           SUITE_CASE(crash_loop_with_new_names_gets_few_rows_and_hides_no_running_tracker),
+           SUITE_CASE(tracker_that_could_not_read_the_store_blames_no_other))
