@@ -52,9 +52,10 @@ static void add_version(struct text_table *table, const actor_type_version_messa
 
 static enum exit_code show_versions_of_types(const void *message)
 {
-    static const char *const header[] = {"TYPE", "VERSION", "STATE", "SILOS", "ELIGIBLE", "FINDS", "ASKED-BY"};
+    static const char *const header[] = {"TYPE",     "VERSION", "STATE",     "SILOS",
+                                         "ELIGIBLE", "FINDS",   "CALLED-BY", "ASKED-BY"};
     const list_versions_response *answer = message;
-    struct text_table table = TABLE_INIT(7);
+    struct text_table table = TABLE_INIT(8);
     char since[SHOW_TIME_MAX];
     bool is_unknown = false;
     bool has_rest = false;
@@ -66,6 +67,7 @@ static enum exit_code show_versions_of_types(const void *message)
         add_version(&table, version);
         has_rest = has_rest || version->rest;
         table_add_format(&table, "%" PRIu64, version->finds);
+        show_callers(&table, version->called_by, version->n_called_by, false);
         show_callers(&table, version->callers, version->n_callers, true);
         is_unknown = is_unknown || (int)version->state == VERSION_STATE_UNKNOWN;
     }
@@ -88,15 +90,17 @@ static const struct flag versions_flags[] = {
 const struct command command_versions = {
     .words = "versions",
     .argument = "[TYPE]",
-    .summary = "List the versions of actor types, who asks for them, and which may be retired",
+    .summary = "List the versions of actor types, who calls them, and which may be retired",
     .details = "  CURRENT    what actors get, unless an open rollout gives them its target\n"
                "  RAMPING    the target of an open rollout\n"
-               "  IN_USE     somebody asked for it in the last 10 minutes, or it takes an overflow\n"
-               "  RETIRABLE  nobody did\n"
+               "  IN_USE     somebody calls it or asks for it, or it takes an overflow\n"
+               "  RETIRABLE  nobody calls it or asks for it\n"
                "  UNKNOWN    the tracker has not counted for 10 minutes yet, or the type has a row (rest)\n"
+               "CALLED-BY has the callers whose finds offer a silo of the version now, whatever version they named.\n"
+               "ASKED-BY has the callers that named the version, and when each last asked.\n"
                "Callers that named no version have a row with their range, or with (any).\n"
-               "ASKED-BY has each caller's finds of the last 10 minutes, and when it last asked.\n"
-               "It names at most 5 callers, and -o json names at most 100.\n",
+               "Both columns have each caller's finds of the last 10 minutes.\n"
+               "Each names at most 5 callers, and -o json names at most 100.\n",
     .flags = versions_flags,
     .rpc = {RPC(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},
     .argument_field = "actor_type",

@@ -26,8 +26,8 @@ qvt_mutant(drain_without_check server/api/methods/drains/drain.c
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force")
 qvt_mutant(asked_for_and_retirable server/control/drains/versions.c
-    "version->caller_count > 0 ? VERSION_IN_USE : "
-    "")
+    "has_callers ? VERSION_IN_USE : "
+    "has_callers ? without_callers : ")
 
 # Mutants for stories with homes.
 qvt_mutant(lease_not_awaited server/replica/homes/homes.c

@@ -106,6 +106,7 @@ internal sealed class Queries(string cluster) : Interceptor
             Version = find.Version,
             Range = find.Range,
             Mode = find.Mode,
+            Selector = find.Selector,
             Labels = { find.Labels },
             Caller = find.Caller,
             SiloId = find.SiloId,

@@ -63,7 +63,7 @@ const struct label_set *query_walk_silos(const struct query_walk *walk)
 static bool differ_only_in_labels(const struct demand_query *a, const struct demand_query *b)
 {
     return qvt_slice_equal(a->version, b->version) && qvt_slice_equal(a->range, b->range) && a->mode == b->mode &&
-           a->has_fingerprint == b->has_fingerprint && a->fingerprint == b->fingerprint &&
+           a->selector == b->selector && a->has_fingerprint == b->has_fingerprint && a->fingerprint == b->fingerprint &&
            a->has_no_older == b->has_no_older && a->no_older == b->no_older;
 }
 

@@ -15,6 +15,12 @@ enum version_state {
     VERSION_UNKNOWN = VERSION_STATE_UNKNOWN
 };
 
+/* In a list that has been read, the callers are as query_callers_rank leaves them. */
+struct caller_list {
+    struct query_caller *list;
+    size_t count;
+};
+
 /* An entry of the list: a version, or callers that named none. */
 struct version {
     struct semver semver;
@@ -22,11 +28,11 @@ struct version {
     qvt_slice range; /* the range that the callers named instead */
     bool is_rest;    /* the entry is the type's rest (demand.h) */
     enum version_state state;
-    uint32_t silos;    /* silos that are not DEAD */
-    uint32_t eligible; /* ACTIVE and SCHEDULABLE */
-    uint64_t finds;    /* finds that asked for exactly this version */
-    size_t caller_count;
-    struct query_caller *callers;     /* as query_callers_rank orders them */
+    uint32_t silos;                   /* silos that are not DEAD */
+    uint32_t eligible;                /* ACTIVE and SCHEDULABLE */
+    uint64_t finds;                   /* finds that asked for exactly this version */
+    struct caller_list asked_by;      /* who named this version or range */
+    struct caller_list called_by;     /* whose finds offer a silo of this version now */
     enum proto_empty_reason unserved; /* why some of the callers would get no silo now */
     int64_t unserved_us;              /* when an unserved caller last asked; wall clock */
 };
@@ -46,8 +52,8 @@ struct versions {
  * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer,
  *   and of several such versions the newest.
  * - RAMPING: the target of the open rollout.
- * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last one
- *   that can serve a query.
+ * - IN_USE: somebody asked for exactly this version, the finds of a caller offer it, or it takes the overflow of the
+ *   current one.
  * - RETIRABLE: the others, or UNKNOWN until finds were counted for 10 minutes, and while the type has a rest.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);

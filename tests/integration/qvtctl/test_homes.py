@@ -89,8 +89,12 @@ class TestHomes(HomesCase):
         self.ends(DONE, start)
         c = self.silo(self.server, "c", version="1.1.0")
         self.settle([a, b, c], a=384, b=384, c=256)
+        self.ends(DONE, "silo cordon c --yes")
+        self.assertRegex(self.ends(DONE, "versions Cart"), r"Cart +1\.1\.0 +RAMPING +1 +0 +0 .*shop ")
+        self.ends(DONE, "silo uncordon c")
         self.ends(DONE, "rollout rollback Cart")
         self.settle([a, b, c], a=512, b=512)
+        self.assertNotRegex(self.ends(DONE, "versions Cart"), r"Cart +1\.1\.0 .*shop")
         self.assertIn("another version", self.ends(REFUSED, "actor move Cart alice --to c"))
 
     def test_a_blocked_link_is_named_and_avoided_until_the_holder_has_reached_the_target(self):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The commands of qvtctl for upgrades: rollouts, stop checks, drains, versions, floors and the audit log."""
 
+import itertools
 import json
 import re
 import subprocess
@@ -343,6 +344,84 @@ class Drains(UpgradeCase):
         for words in (["silo", "drain", "nobody", "--wait"], ["drain", "status", "nobody"], ["drain", "cancel", "nobody"]):
             self.assertIn("SILO_NOT_FOUND", self.fails(NOT_FOUND, *words))
         self.assertEqual([], self.rows(self.run_ok("drain", "list")))
+
+
+class CalledVersions(UpgradeCase):
+    def called_by(self, caller, actor_type="Order"):
+        entries = self.server.curl("GET", f"/v1/versions?actorType={actor_type}").json["versions"]
+        return {entry["version"] for entry in entries if caller in [each.get("name") for each in entry.get("calledBy", [])]}
+
+    def assert_called(self, expected, query, actor_type="Order", method="compatible-silos"):
+        """A new caller gets these versions, and the list names it for exactly these."""
+        caller = f"caller-{next(self.numbers)}"
+        answer = self.server.curl("GET", f"/v1/actor-types/{actor_type}/{method}?caller={caller}&{query}")
+        self.assertEqual(200, answer.status, answer.body)
+        self.assertEqual(set(expected.split()), {silo["version"] for silo in answer.json.get("silos", [])}, query)
+        self.assertEqual(set(expected.split()), self.called_by(caller, actor_type), query)
+
+    def setUp(self):
+        super().setUp()
+        self.numbers = itertools.count()
+
+    def deploy(self, silo_id, version, *flags):
+        self.run_ok("silo", "register", silo_id, "--address", f"{silo_id}:1", "--type", f"Cart={version}",
+                    "--service", "carts", "--build", version, *flags)
+
+    def test_each_mode_and_selector(self):
+        for port, version in enumerate(("1.0.1", "1.2.0", "2.0.0"), 1):
+            self.register(version, f"Order={version}", port=str(port))
+        for expected, query in (
+                ("1.0.0", "version=1.0.0"),
+                ("", "version=1.1.0"),
+                ("1.0.0 1.0.1", "version=1.0.5&mode=COMPATIBILITY_MODE_PATCH"),
+                ("1.0.0 1.0.1 1.2.0", "version=1.1.0&mode=COMPATIBILITY_MODE_MINOR"),
+                ("1.0.0 1.0.1 1.2.0 2.0.0", "version=1.1.0&mode=COMPATIBILITY_MODE_MAJOR"),
+                ("1.2.0", "version=1.1.0&mode=COMPATIBILITY_MODE_BACKWARD"),
+                ("1.2.0 2.0.0", "range=%3E%3D1.1.0"),
+                ("1.0.0 1.0.1 1.2.0 2.0.0", ""),
+                ("1.0.0", "selector=SELECTOR_MINIMUM")):
+            self.assert_called(expected, query)
+
+        self.run_ok("policy", "set", "Order", "--mode", "minor", "--selector", "latest")
+        self.assert_called("1.2.0", "version=1.0.0")
+        self.assert_called("1.0.1", "version=1.0.1&selector=SELECTOR_CLOSEST")
+        self.ends(DONE, "silo", "cordon", "1.2.0", "--yes")
+        self.assert_called("1.0.1", "version=1.0.0")
+
+    def test_the_table_names_the_caller_of_a_version_that_nobody_asks_for(self):
+        self.run_ok("find", "Order", "--version", "1.5.0", "--mode", "minor", "--caller", "web")
+        rows = self.rows(self.run_ok("versions", "Order"))
+        self.assertEqual([("1.5.0", "-", "web (1)"), ("1.0.0", "web (1)", "-")],
+                         [(row["VERSION"], row["CALLED-BY"], row["ASKED-BY"].split(" at ")[0]) for row in rows])
+
+    def test_actors_follow_the_rollout_of_a_type(self):
+        self.register("new", "Order=2.0.0", port="1")
+        self.ends(DONE, "rollout", "start", "Order", "2.0.0", "--from", "1.0.0", "--steps", "25%:1h,100%:1h")
+        self.assert_called("1.0.0 2.0.0", "selector=SELECTOR_LATEST", method="routes")
+        self.assert_called("1.0.0", "selector=SELECTOR_LATEST")
+        self.run_ok("rollout", "rollback", "Order")
+        self.assert_called("1.0.0", "", method="routes")
+        self.assert_called("1.0.0 2.0.0", "")
+
+    def test_a_build_is_called_for_its_share_and_for_what_only_it_can_serve(self):
+        self.run_ok("policy", "set", "carts", "--steps", "50%:1h,100%:1h")
+        self.deploy("old", "1.0.0")
+        self.deploy("new", "1.1.0")
+        harness.until(lambda: "1.1.0" in self.run_ok("find", "Cart"), what="the share of the new build")
+        self.assert_called("1.0.0 1.1.0", "", "Cart", "routes")
+        self.run_ok("rollout", "rollback", "carts")
+        self.assert_called("1.0.0", "", "Cart", "routes")
+        self.assert_called("1.1.0", "version=1.1.0", "Cart", "routes")
+
+    def test_a_standby_is_called_if_the_current_build_has_too_few_silos_with_the_label(self):
+        self.run_ok("policy", "set", "carts", "--steps", "100%:1h")
+        for number in range(4):
+            self.deploy(f"old-{number}", "1.0.0", "--label", "gpu=a100")
+        for number in range(4):
+            self.deploy(f"new-{number}", "1.1.0", *(["--label", "gpu=a100"] if number == 0 else []))
+        self.run_ok("rollout", "advance", "carts")
+        self.assert_called("1.1.0", "", "Cart", "routes")
+        self.assert_called("1.0.0 1.1.0", "labels=gpu", "Cart", "routes")
 
 
 class Records(UpgradeCase):

@@ -25,6 +25,13 @@ struct version_listing {
     unsigned turn;
 };
 
+static void encode_callers(struct encoder *encoder, uint32_t field, const struct caller_list *callers)
+{
+    for (size_t i = 0; i < callers->count; i++) {
+        stop_encode_caller(encoder, field, &callers->list[i]);
+    }
+}
+
 static void encode_version(struct encoder *encoder, qvt_slice actor_type, const struct version *version,
                            int64_t wall_us)
 {
@@ -35,9 +42,7 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
     encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_SILOS, version->silos);
     encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_ELIGIBLE_SILOS, version->eligible);
     encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_FINDS, version->finds);
-    for (size_t i = 0; i < version->caller_count; i++) {
-        stop_encode_caller(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->callers[i]);
-    }
+    encode_callers(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->asked_by);
 
     encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_RANGE, version->range);
     if (version->unserved != EMPTY_REASON_UNSPECIFIED) {
@@ -45,6 +50,7 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
         encode_time_us(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED_AGO, longer_of(wall_us - version->unserved_us, 0));
     }
     encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_REST, version->is_rest);
+    encode_callers(encoder, ACTOR_TYPE_VERSION_FIELD_CALLED_BY, &version->called_by);
     encode_end(encoder, ANSWER_BODY, offset);
 }
 

@@ -60,8 +60,9 @@ static bool note_count(pb_istream_t *stream, const pb_field_t *field, void **arg
         return false;
     }
     counted += count.finds;
-    snprintf(last_count, sizeof last_count, "%s %s %s %d %s %llu%s", texts[0], texts[1], texts[2], (int)count.mode,
-             texts[3], (unsigned long long)count.contract_fingerprint, count.no_older ? " no older" : "");
+    snprintf(last_count, sizeof last_count, "%s %s %s %d %s %llu%s%s", texts[0], texts[1], texts[2], (int)count.mode,
+             texts[3], (unsigned long long)count.contract_fingerprint, count.no_older ? " no older" : "",
+             (int)count.selector == QVT_SELECTOR_MINIMUM ? " minimum" : "");
     return true;
 }
 
@@ -438,6 +439,9 @@ static void demand_says_what_was_asked_and_by_whom(void)
 
     request.has_no_older = request.no_older = true;
     await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17 no older");
+
+    request.selector = QVT_SELECTOR_MINIMUM;
+    await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17 no older minimum");
     qvt_client_free(client);
 }
 

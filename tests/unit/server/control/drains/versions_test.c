@@ -10,7 +10,8 @@
 
 static struct asking asking;
 
-/* "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web*2": version, state, silos, callers. "!" marks a caller that gets no silo. */
+/* "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web*2 <web": version, state, silos, who asks for it, and who calls it. "!" marks a
+ * caller that gets no silo. */
 static const char *show(const char *actor_type)
 {
     static const char *const STATES[] = {"any", "CURRENT", "RAMPING", "IN_USE", "RETIRABLE", "UNKNOWN"};
@@ -25,11 +26,15 @@ static const char *show(const char *actor_type)
         qvt_slice text = version->text.len > 0 ? version->text : qvt_slice_text("-");
         len += (size_t)snprintf(out + len, sizeof(out) - len, "%s%.*s %s %u", i == 0 ? "" : "; ", (int)text.len,
                                 (const char *)text.data, STATES[version->state], version->silos);
-        for (size_t k = 0; k < version->caller_count; k++) {
-            qvt_slice name = version->callers[k].name;
+        for (size_t k = 0; k < version->asked_by.count; k++) {
+            qvt_slice name = version->asked_by.list[k].name;
             len += (size_t)snprintf(out + len, sizeof(out) - len, " %.*s*%d%s", (int)name.len, (const char *)name.data,
-                                    (int)version->callers[k].finds,
-                                    version->callers[k].unserved == EMPTY_REASON_UNSPECIFIED ? "" : "!");
+                                    (int)version->asked_by.list[k].finds,
+                                    version->asked_by.list[k].unserved == EMPTY_REASON_UNSPECIFIED ? "" : "!");
+        }
+        for (size_t k = 0; k < version->called_by.count; k++) {
+            qvt_slice name = version->called_by.list[k].name;
+            len += (size_t)snprintf(out + len, sizeof(out) - len, " <%.*s", (int)name.len, (const char *)name.data);
         }
     }
     versions_deinit(&versions);
@@ -47,25 +52,28 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
     static const struct example EXAMPLES[] = {
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "", "2.0.0 CURRENT 2; 1.0.0 RETIRABLE 1"},
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0; web Order 1.0.0 MINOR; app Order 1.0.0",
-         "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web*2 app*1"},
+         "2.0.0 CURRENT 2; 1.0.0 IN_USE 1 web*2 app*1 <web <app"},
         /* of versions with as many silos, the newest is current */
         {"a Order=1.0.0; b Order=2.0.0", "", "2.0.0 CURRENT 1; 1.0.0 RETIRABLE 1"},
-        /* nobody names 1.2.0, but it is the last one that serves who asks for 1.0.0 */
+        /* nobody names 1.2.0, but it serves who asks for 1.0.0 */
         {"a Order=1.2.0; b Order=2.0.0", "web Order 1.0.0 MINOR",
-         "2.0.0 CURRENT 1; 1.2.0 IN_USE 1; 1.0.0 IN_USE 0 web*1"},
-        /* of two that can serve, the newest stays */
+         "2.0.0 CURRENT 1; 1.2.0 IN_USE 1 <web; 1.0.0 IN_USE 0 web*1"},
+        /* the find offers both versions that can serve */
         {"a Order=1.2.0; b Order=1.1.0; c Order=2.0.0", "web Order 1.0.0 MINOR",
-         "2.0.0 CURRENT 1; 1.2.0 IN_USE 1; 1.1.0 RETIRABLE 1; 1.0.0 IN_USE 0 web*1"},
-        /* a find without a version can use any */
-        {"a Order=1.0.0; b Order=2.0.0", "web Order", "2.0.0 CURRENT 1; 1.0.0 RETIRABLE 1; - any 0 web*1"},
+         "2.0.0 CURRENT 1; 1.2.0 IN_USE 1 <web; 1.1.0 IN_USE 1 <web; 1.0.0 IN_USE 0 web*1"},
+        /* a find without a version offers all */
+        {"a Order=1.0.0; b Order=2.0.0", "web Order", "2.0.0 CURRENT 1 <web; 1.0.0 IN_USE 1 <web; - any 0 web*1"},
         /* callers that get no silo come first */
         {"a Order=1.2.0", "web Order 1.0.0 MINOR; web Order 1.0.0 MINOR; app Order 1.0.0",
-         "1.2.0 CURRENT 1; 1.0.0 IN_USE 0 app*1! web*2"},
+         "1.2.0 CURRENT 1 <web; 1.0.0 IN_USE 0 app*1! web*2"},
         {"a Cart=1.0.0", "web Order 1.0.0; app Order", "1.0.0 IN_USE 0 web*1!; - any 0 app*1!"},
         /* so do people who only look */
-        {"a Order=1.0.0", "!ann Order 1.0.0; !bob Order 2.0.0", "2.0.0 IN_USE 0 bob*1!; 1.0.0 CURRENT 1 ann*1"},
+        {"a Order=1.0.0", "!ann Order 1.0.0; !bob Order 2.0.0", "2.0.0 IN_USE 0 bob*1!; 1.0.0 CURRENT 1 ann*1 <ann"},
         /* a version is spelled as its silos spell it */
-        {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1"},
+        {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1 <app <web"},
+        /* only the versions with the labels are offered */
+        {"a+gpu Order=1.1.0; b Order=1.2.0; c Order=2.0.0", "web Order+gpu 1.0.0 BACKWARD",
+         "2.0.0 CURRENT 1; 1.2.0 RETIRABLE 1; 1.1.0 IN_USE 1 <web; 1.0.0 IN_USE 0 web*1"},
     };
 
     FOR_EACH_ROW(i, EXAMPLES) {
@@ -79,12 +87,53 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
     }
 }
 
+static void record_find(struct demand_query query, struct demand_report report)
+{
+    query.actor_type = qvt_slice_text("Order");
+    report.finds = 1;
+    (void)demand_record(&asking.demand, asking.scene.mirror, &query, &report, demand_now_us(&asking.demand));
+}
+
+static void a_version_that_the_selector_leaves_out_is_retirable(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; c Order=3.0.0");
+    asking_wait(&asking);
+    record_find((struct demand_query){.selector = SELECTOR_MINIMUM},
+                (struct demand_report){.who.name = qvt_slice_text("web")});
+    EXPECT_TEXT(show("Order"), "3.0.0 CURRENT 1; 2.0.0 RETIRABLE 1; 1.0.0 IN_USE 1 <web; - any 0 web*1");
+    asking_close(&asking);
+}
+
+static void served_calls_count_only_for_the_version_that_served_them(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; c Order=3.0.0");
+    asking_wait(&asking);
+    record_find((struct demand_query){.version = qvt_slice_text("1.0.0"), .mode = COMPATIBILITY_MODE_MAJOR},
+                (struct demand_report){.who = {.name = qvt_slice_text("orleans"), .is_served = true}});
+    EXPECT_TEXT(show("Order"), "3.0.0 CURRENT 1; 2.0.0 RETIRABLE 1; 1.0.0 IN_USE 1 orleans*1 <orleans");
+    asking_close(&asking);
+}
+
+static void a_query_that_kept_only_its_keys_calls_the_versions_of_all_values(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a+tenant=1 Order=1.0.0; b+tenant=2 Order=2.0.0; c Order=3.0.0; d Order=4.0.0");
+    asking_wait(&asking);
+    record_find((struct demand_query){.labels = qvt_slice_text("tenant"), .valued_keys = 1},
+                (struct demand_report){.who.name = qvt_slice_text("web")});
+    EXPECT_TEXT(show("Order"),
+                "4.0.0 CURRENT 1; 3.0.0 RETIRABLE 1; 2.0.0 IN_USE 1 <web; 1.0.0 IN_USE 1 <web; - any 0 web*1");
+    asking_close(&asking);
+}
+
 static void a_version_is_unknown_until_finds_were_counted_for_10_minutes(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; c Order=3.0.0");
     asking_ask(&asking, "web Order 2.0.0");
-    EXPECT_TEXT(show("Order"), "3.0.0 CURRENT 1; 2.0.0 IN_USE 1 web*1; 1.0.0 UNKNOWN 1");
+    EXPECT_TEXT(show("Order"), "3.0.0 CURRENT 1; 2.0.0 IN_USE 1 web*1 <web; 1.0.0 UNKNOWN 1");
     asking_wait(&asking);
     EXPECT_TEXT(show("Order"), "3.0.0 CURRENT 1; 2.0.0 RETIRABLE 1; 1.0.0 RETIRABLE 1");
     asking_close(&asking);
@@ -161,6 +210,9 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
 SUITE_MAIN("server/control/versions", SUITE_CASE(of_many_callers_those_who_ask_most_are_shown),
            SUITE_CASE(no_version_is_retirable_while_finds_exceeded_the_quota),
            SUITE_CASE(a_caller_is_unserved_until_it_gets_a_silo_dies_or_stops_asking),
+           SUITE_CASE(a_version_that_the_selector_leaves_out_is_retirable),
+           SUITE_CASE(served_calls_count_only_for_the_version_that_served_them),
+           SUITE_CASE(a_query_that_kept_only_its_keys_calls_the_versions_of_all_values),
            SUITE_CASE(the_version_that_takes_an_overflow_is_in_use),
            SUITE_CASE(a_version_is_retirable_only_when_nobody_needs_it),
            SUITE_CASE(a_version_is_unknown_until_finds_were_counted_for_10_minutes))
