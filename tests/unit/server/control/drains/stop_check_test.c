@@ -7,6 +7,7 @@
 
 #include "quark/version/v1/change.fields.h"
 #include "server/mirror/rollouts/rollout.h"
+#include "server/control/guard/traffic.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/rollouts/rollout_scene.h"
 #include "tests/unit/server/control/callers/asking.h"
@@ -18,8 +19,8 @@ static struct asking asking;
 /* ---- a check as text ---- */
 
 static const char *const RESULTS[] = {"", "SAFE", "DEGRADED", "BLOCKED"};
-static const char *const CAUSES[] = {"",         " to-target", " to-third", " to-rolled-back",
-                                     " nowhere", " last",      " half",     " rest"};
+static const char *const CAUSES[] = {"",        " to-target", " to-third", " to-rolled-back", " nowhere",
+                                     " called", " last",      " half",     " rest",           " few-for-rest"};
 
 static void add(struct buf *out, const char *before, qvt_slice text)
 {
@@ -155,8 +156,7 @@ static void callers_that_stop_too_do_not_count(void)
         {"a Order=1.0.0; b Order=2.0.0", "a Order 1.0.0; ? Order 1.0.0", "a",
          "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) ?"},
         /* a deployment that is scaled to zero, whose silos call only each other */
-        {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b",
-         "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
+        {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b", "SAFE"},
     };
 
     FOR_EACH_ROW(i, EXAMPLES) {
@@ -164,16 +164,66 @@ static void callers_that_stop_too_do_not_count(void)
     }
 }
 
-static void a_type_that_nobody_called_may_keep_one_silo(void)
+static void a_type_that_nobody_called_may_lose_its_last_silo(void)
 {
     static const struct example EXAMPLES[] = {
         {"a Order=1.0.0; b Order=2.0.0", "", "a", "SAFE"},
-        {"a Order=1.0.0; b Order=2.0.0", "", "a b", "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
-        {"a Order=1.0.0; b Cart=2.0.0", "", "a", "DEGRADED: DEGRADED Order (0 of 1 silos left) assumed"},
+        {"a Order=1.0.0; b Order=2.0.0", "", "a b", "SAFE"},
+        {"a Order=1.0.0; b Cart=2.0.0", "", "a", "SAFE"},
+        {"a Order=1.0.0", "~web Order", "a", "BLOCKED: BLOCKED Order (0 of 1 silos left) web"},
     };
     FOR_EACH_ROW(i, EXAMPLES) {
         expect_example(&EXAMPLES[i], true);
     }
+}
+
+static void the_last_silo_of_a_type_is_not_safe_while_it_reports_calls(void)
+{
+    struct traffic traffic;
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0; b Order=1.0.0");
+    asking_deploy(&asking, "carts", "b1", "c Cart=1.0.0");
+    asking_wait(&asking);
+    traffic_init(&traffic, asking.demand.context);
+    const struct stop_plan plan = {.traffic = &traffic};
+    EXPECT_TEXT(judge(plan, "a b c"), "SAFE");
+
+    const struct traffic_names of_version = {.actor_type = qvt_slice_text("Order"), .version = qvt_slice_text("1.0.0")};
+    const struct traffic_names of_build = {
+        .actor_type = qvt_slice_text("Cart"),
+        .service = qvt_slice_text("carts"),
+        .build = qvt_slice_text("b1"),
+        .build_key = mirror_silo_build_key(mirror_silo(asking.scene.mirror, qvt_slice_text("c")))};
+    virtual_clock_advance_ms(&asking.clock, 5000);
+    const int64_t now_us = traffic_now_us(&traffic);
+    const struct verdict_report report = {.calls = {.ok = 1}, .began_us = now_us - 5000000, .ended_us = now_us};
+    traffic_add_report(&traffic, &of_version, 0, &report, 1);
+    traffic_add_report(&traffic, &of_build, 0, &report, 1);
+    EXPECT_TEXT(judge(plan, "a"), "SAFE");
+    EXPECT_TEXT(judge(plan, "a b"), "DEGRADED: DEGRADED Order (0 of 2 silos left) called");
+    EXPECT_TEXT(judge(plan, "c"), "DEGRADED: DEGRADED Cart (0 of 1 silos left) called");
+
+    asking_wait(&asking);
+    EXPECT_TEXT(judge(plan, "a b c"), "SAFE");
+    traffic_deinit(&traffic);
+    asking_close(&asking);
+}
+
+static void the_last_silo_of_a_first_rollout_is_not_safe(void)
+{
+    char actor_type[] = "Order", target[] = "1.0.0";
+    actor_type_state_message state;
+    quark__version__v1__actor_type_state__init(&state);
+    state.actor_type = actor_type;
+    state.target_version = target;
+    state.rollout = 1;
+
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0");
+    asking_put(&asking, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type), &state.base);
+    asking_wait(&asking);
+    EXPECT_TEXT(stop("a"), "DEGRADED: DEGRADED Order (0 of 1 silos left) last");
+    asking_close(&asking);
 }
 
 static void an_unknown_demand_makes_every_version_count(void)
@@ -245,6 +295,7 @@ static void finds_that_exceeded_the_quota_keep_the_last_silo_of_each_version(voi
     asking_ask(&asking, "? Order 1.0.0 MINOR");
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 (0 of 1 silos left) assumed rest");
     EXPECT_TEXT(stop("b"), "SAFE");
+    EXPECT_TEXT(stop("b c"), "DEGRADED: DEGRADED Order 2.0.0 (1 of 3 silos left) assumed few-for-rest");
     EXPECT_TEXT(stop("e"), "SAFE");
 
     asking_wait(&asking);
@@ -427,7 +478,7 @@ static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
 {
     begin_rollout(100, 0);
     EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order (0 of 6 silos left) assumed");
+    EXPECT_TEXT(stop(ALL_OLD), "SAFE");
     demand_restart(&asking.demand);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) nowhere");
     asking_ask(&asking, "web Order 1.0.0");
@@ -515,7 +566,9 @@ static void labels_that_no_silo_has_leave_the_quota_of_the_type_to_other_queries
 }
 
 SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_query_that_keeps_too_few_silos_is_reported),
-           SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
+           SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_lose_its_last_silo),
+           SUITE_CASE(the_last_silo_of_a_type_is_not_safe_while_it_reports_calls),
+           SUITE_CASE(the_last_silo_of_a_first_rollout_is_not_safe),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
            SUITE_CASE(silos_that_take_no_calls_do_not_count_as_remaining), SUITE_CASE(callers_that_died_do_not_count),
            SUITE_CASE(finds_that_exceeded_the_quota_keep_the_last_silo_of_each_version),
