@@ -83,7 +83,7 @@ struct rollout_type_metrics {
     int64_t changed_us;    /* wall clock */
     uint32_t basis_points; /* the share of the actors that belongs to the target */
     unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */
-    const char *finding;   /* the sentence of finding_of_stop, or NULL */
+    char finding[400];     /* from finding_describe_stop */
     bool is_question;
     bool is_suspected;
     bool is_stalled;

@@ -3,6 +3,7 @@
 #define QVT_RULES_GUARD_FINDING_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "quark/version/v1/upgrade.aliases.h"
@@ -36,6 +37,11 @@ uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uin
 
 /* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */
 const endpoint_finding_message *finding_of_stop(const rollout_message *rollout);
+
+/* Writes why the rollout is frozen or rolled back, or "" if it is neither. The text is that of finding_of_stop. Without
+ * one, it begins with the name of the finding's kind, or with STOPPED if the guard has found nothing. It has no count
+ * that grows after the stop, so it can be the label of an alert. */
+void finding_describe_stop(char *out, size_t size, const rollout_message *rollout);
 
 /* Whether the finding is about requests that hung until their callers gave up. The finding may be NULL. */
 bool finding_shows_hangs(const endpoint_finding_message *finding);

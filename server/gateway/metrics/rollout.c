@@ -1,5 +1,4 @@
 /* The metrics of the last rollout and of the current version of each actor type, and of the builds of each service. */
-#include "base/utf8.h"
 #include "rules/guard/finding.h"
 #include "server/gateway/metrics/metrics.h"
 #include "server/api/metrics.h"
@@ -70,12 +69,10 @@ static void write_findings(struct prometheus *prometheus, const void *row)
 static void write_sentence(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
-    char text[400];
-    if (type->finding != NULL) {
-        (void)utf8_format(text, sizeof text, "%s", type->finding);
+    if (type->finding[0] != '\0') {
         const char *question = type->is_question ? "true" : NULL;
-        prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"finding", text}, {"question", question}),
-                        1);
+        prometheus_uint(prometheus,
+                        PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"finding", type->finding}, {"question", question}), 1);
     }
 }
 
@@ -118,7 +115,7 @@ static const struct metrics_family FAMILIES[] = {
      "1 while calls speak against the target, and the step waits for fresh calls.", write_is_suspected},
     {"qvt_rollout_findings", PROMETHEUS_GAUGE, "1 for each kind of finding that has stopped the rollout in this step.",
      write_findings},
-    {"qvt_rollout_finding_info", PROMETHEUS_GAUGE, "1; the label says which endpoint has stopped the rollout, and how.",
+    {"qvt_rollout_finding_info", PROMETHEUS_GAUGE, "1; the label says why the rollout is frozen or was rolled back.",
      write_sentence},
     {"qvt_rollout_calls", PROMETHEUS_GAUGE, "Calls that silos reported in all steps of the rollout.", write_calls},
     {"qvt_rollout_failed_calls", PROMETHEUS_GAUGE, "How many of those calls failed.", write_failed_calls},
@@ -134,7 +131,6 @@ static void copy_rollouts(struct metrics_page *page, const struct rollout_metric
         row->cluster = metrics_page_copy(page, row->cluster);
         row->service = metrics_page_copy(page, row->service);
         row->actor_type = metrics_page_copy(page, row->actor_type);
-        row->finding = metrics_page_copy(page, row->finding);
         for (struct rollout_side_metrics *side = row->sides; side < row->sides + SIDE_COUNT; side++) {
             side->build = metrics_page_copy(page, side->build);
             side->version = metrics_page_copy(page, side->version);

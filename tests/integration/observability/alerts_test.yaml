@@ -240,6 +240,46 @@ tests:
       - {alertname: QvtRolloutFrozen, eval_time: 7m, exp_alerts: []}
       - {alertname: QvtRolloutRolledBack, eval_time: 67m, exp_alerts: []}
 
+  - name: a rollback has one alert with its cause, also while tracker b still has an earlier one
+    interval: 1m
+    input_series:
+      - series: 'qvt_rollout_state{instance="a", cluster="default", actor_type="Order", version="2.0.0", state="ROLLED_BACK"}'
+        values: 1x9
+      - series: 'qvt_rollout_state{instance="b", cluster="default", actor_type="Order", version="2.0.0", state="ROLLED_BACK"}'
+        values: 1x9
+      - series: 'qvt_rollout_changed_seconds{instance="a", cluster="default", actor_type="Order", version="2.0.0"}'
+        values: 0x9
+      - series: 'qvt_rollout_changed_seconds{instance="b", cluster="default", actor_type="Order", version="2.0.0"}'
+        values: 0x9
+      - series: 'qvt_rollout_finding_info{instance="a", cluster="default", actor_type="Order", version="2.0.0", finding="FAILS_MORE: calls fail more often than before"}'
+        values: 1x4 stale
+      - series: 'qvt_rollout_finding_info{instance="b", cluster="default", actor_type="Order", version="2.0.0", finding="FAILS_MORE: calls fail more often than before"}'
+        values: 1x9
+      - series: 'qvt_rollout_finding_info{instance="a", cluster="default", actor_type="Order", version="2.0.0", finding="FAILS_MORE: calls fail more often than before; rejected later: bad"}'
+        values: _x5 1x4
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="QvtRolloutRolledBack"})
+        eval_time: 7m
+        exp_samples:
+          - {value: 1}
+    alert_rule_test:
+      - alertname: QvtRolloutRolledBack
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: default, actor_type: Order, version: 2.0.0, severity: warning,
+                         finding: 'FAILS_MORE: calls fail more often than before'}
+            exp_annotations:
+              summary: Order 2.0.0 in default was rolled back
+              description: 'FAILS_MORE: calls fail more often than before. Replace the silos that still run this version.'
+
+  - name: a silent tracker is left to the alerts of the trackers
+    interval: 1m
+    input_series:
+      - series: qvt_problems{instance="a", cluster="default", kind="TRACKER_SILENT", severity="warning"}
+        values: 1x9
+    alert_rule_test:
+      - {alertname: QvtProblem, eval_time: 8m, exp_alerts: []}
+
   - name: a version that was rolled back gets another rollout, which stalls
     interval: 1m
     input_series:

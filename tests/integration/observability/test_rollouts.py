@@ -142,6 +142,8 @@ class Rollouts(harness.TestCase):
         self.assertEqual({"Order 2.0.0 FAILS_MORE": 1, "Order 2.0.0 SLOWER": 0, "Order 2.0.0 CRASHES": 0,
                           "Order 2.0.0 ANSWERS_DIFFER": 0, "Order 2.0.0 FINDS_NO_VERSION": 0,
                           "Order 2.0.0 UNREACHABLE": 0}, self.metric("rollout_findings"))
+        self.assertEqual({"Order 2.0.0 FAILS_MORE: calls fail more often than before": 1},
+                         self.metric("rollout_finding_info"))
         line = ["Order", "2.0.0", "FAILS_MORE"]
         self.assertEqual([line, line], self.lines("suspicion raised", "type", "version", "kind"))
         self.assertEqual([line], self.lines("suspicion cleared", "type", "version", "kind"))
@@ -160,6 +162,19 @@ class Rollouts(harness.TestCase):
         self.assertEqual([["Order", "2.0.0", "new", 1], ["Order", "2.0.0", "new", 2], ["Order", "2.0.0", "brief", 3]],
                          self.lines("target silo crashed", "type", "version", "silo", "crashes"))
         self.assertEqual([["brief", "Order", "DEAD"]], self.lines("silo expired", "key", "types", "status"))
+        self.server.restart()
+        self.assertEqual({"Order 2.0.0 CRASHES: silos of the target version crash": 1}, self.metric("rollout_finding_info"))
+
+    def test_a_stop_by_hand_has_its_reason_as_the_cause(self):
+        self.begin()
+        self.pair()
+        self.call("POST", "actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_FREEZE", "why": 'a "sale"'})
+        self.assertEqual({'Order 2.0.0 STOPPED: a "sale"': 1}, self.metric("rollout_finding_info"))
+        self.control("RESUME")
+        self.assertEqual({}, self.metric("rollout_finding_info"))
+        self.control("ROLL_BACK")
+        self.assertEqual({"Order 2.0.0 STOPPED: somebody stopped the rollout, and gave no reason": 1},
+                         self.metric("rollout_finding_info"))
 
     def test_a_rollout_is_stalled_until_its_silo_comes(self):
         self.begin("--stalled-after=1s")
