@@ -91,12 +91,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} miss heartbeats"
-      # In this alert and the next, the part behind `or` is for a stop that no endpoint explains.
+      # In this alert and the next, topk keeps one cause while a tracker lags behind the others. The part behind `or` is
+      # for trackers of 0.10.0, which name only a cause that an endpoint shows.
       - alert: QvtRolloutFrozen
         expr: >-
+          topk by (cluster, service, build, actor_type, version) (1,
           max by (cluster, service, build, actor_type, version, finding, question) (
           qvt_rollout_finding_info and ignoring (state, finding, question) qvt_rollout_state{state="FROZEN"}
-          or on (cluster, service, build, actor_type, version) qvt_rollout_state{state="FROZEN"}) > 0
+          or on (cluster, service, build, actor_type, version) qvt_rollout_state{state="FROZEN"})) > 0
         labels: {severity: warning}
         annotations:
           summary: "the rollout of {{ or $labels.service $labels.actor_type }} {{ or $labels.build $labels.version }} in {{ $labels.cluster }} is frozen"
@@ -107,10 +109,11 @@ groups:
       # Ends after an hour, or when the next rollout of the type starts.
       - alert: QvtRolloutRolledBack
         expr: >-
+          topk by (cluster, service, build, actor_type, version) (1,
           max by (cluster, service, build, actor_type, version, finding) (
           (qvt_rollout_finding_info and ignoring (state, finding) qvt_rollout_state{state="ROLLED_BACK"}
           or on (cluster, service, build, actor_type, version) qvt_rollout_state{state="ROLLED_BACK"})
-          and ignoring (state, finding) (time() - qvt_rollout_changed_seconds < 3600))
+          and ignoring (state, finding) (time() - qvt_rollout_changed_seconds < 3600)))
         labels: {severity: warning}
         annotations:
           summary: "{{ or $labels.service $labels.actor_type }} {{ or $labels.build $labels.version }} in {{ $labels.cluster }} was rolled back"
@@ -240,13 +243,14 @@ groups:
           description: qvtctl homes TYPE says what they wait for.
       # Fires for each kind of problem that has no alert of its own above, with the severity that the tracker gives it.
       # A lost type may have been retired. If callers still ask for it, QvtCallersUnserved fires.
+      # A silent tracker may have a successor under another name. If it has none, QvtDown or QvtFewerTrackers fires.
       - alert: QvtProblem
         expr: >-
           max by (cluster, kind, severity) (qvt_problems{severity!="notice",
           kind!~"STORE_SILENT|EXPIRY_PAUSED|SILO_SUSPECT|DRAIN_STUCK|TYPE_LOST|CALLERS_UNSERVED|TOO_MANY_QUESTIONS",
           kind!~"ROLLOUT_(FROZEN|ROLLED_BACK|STALLED|NEEDS_APPROVAL|LACKS_SILOS)|UNPROVEN_BUILD_SERVES",
           kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_(FAILS|UNREACHED|LOSES_CALLS)|SILO_FAILS",
-          kind!~"STORE_(LOST|HANGS|DELETED)"}) > 0
+          kind!~"STORE_(LOST|HANGS|DELETED)|TRACKER_SILENT"}) > 0
         for: 5m
         annotations:
           summary: "{{ $labels.cluster }} has {{ $value }} problems of the kind {{ $labels.kind }}"
