@@ -41,6 +41,19 @@ const signedIn = open => async (tracker, view) => {
 };
 
 scenes({
+  async 'an operator who rolls back without a reason does not get the finding of the guard as one'({ start, open }) {
+    const tracker = await start();
+    await tracker.fillShop();
+    await tracker.freezeRollout();
+    tracker.run('qvtctl rollout rollback OrderActor --who ann');
+    const timeline = tracker.run('qvtctl rollout status 1');
+    assert.match(timeline, /FROZEN.* qvtd +OrderActor FAILS_MORE/);
+    assert.match(timeline, /ROLLED_BACK.* ann +-$/m);
+
+    const page = await open(tracker, '#rollout?number=1');
+    await see(page.locator('.timeline'), /^rollout rolled back · by ann$/);
+  },
+
   async 'a row of a policy lists the changed keys with exact values'({ start, open }) {
     const tracker = await start();
     const folder = temporaryFolder();

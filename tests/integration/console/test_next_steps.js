@@ -145,6 +145,17 @@ scenes({
     await textsAre(card(page, 'Open rollout').locator('.release'), ['Beta, 8.0.0 to 8.1.0 and 1 more type']);
   },
 
+  async 'the list of callers names who gets a version that nobody asks for'({ start, open }) {
+    const tracker = await start();
+    tracker.run('qvtctl policy set --mode backward');
+    for (const version of ['1.1.0', '2.0.0']) await tracker.register(`silo-${version}`, { Price: version });
+    await tracker.call('GET', 'actor-types/Price/compatible-silos?version=1.0.0&caller=checkout');
+    const page = await open(tracker, '#callers?q=checkout');
+    await row(page, /^Price 1\.1\.0 .* checkout \(1\) nobody$/).waitFor();
+    await row(page, /^Price 1\.0\.0 .* nobody checkout \(1\)$/).waitFor();
+    assert.equal(await page.locator('tbody tr').count(), 2);
+  },
+
   async 'a dead silo shows its cordon, and can be uncordoned'({ start, open }) {
     const tracker = await start();
     for (const id of ['well', 'crashed', 'stopped']) await tracker.register(id, { Order: '1.0.0' }, { service: 'shop' });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { act, card, follow, inspect, press, scenes, see, seeNo } from './browser.js';
-import { startRedis, temporaryFolder, Tracker, until } from './tracker.js';
+import { startRedis, Tracker, until } from './tracker.js';
 
 const rowsAre = (page, ids) => until(async () => (await page.locator('.matrix tbody th').allTextContents()).join() === ids.join());
 
