@@ -47,8 +47,8 @@ scenes({
     await tracker.freezeRollout();
     tracker.run('qvtctl rollout rollback OrderActor --who ann');
     const timeline = tracker.run('qvtctl rollout status 1');
-    assert.match(timeline, /FROZEN.* qvtd +OrderActor FAILS_MORE/);
-    assert.match(timeline, /ROLLED_BACK.* ann +-$/m);
+    assert.match(timeline, /qvtd +ROLLOUT_FROZEN .*OrderActor FAILS_MORE/);
+    assert.match(timeline, /ann +ROLLOUT_ROLLED_BACK .* -$/m);
 
     const page = await open(tracker, '#rollout?number=1');
     await see(page.locator('.timeline'), /^rollout rolled back · by ann$/);
