@@ -359,7 +359,8 @@ static void add_audit_reason(struct text_table *table, const audit_entry_message
     bool stops =
         (int)entry->event == CHANGE_EVENT_ROLLOUT_FROZEN || (int)entry->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
     const bool is_by_tracker = strcmp(entry->who, "qvtd") == 0;
-    if (!stops || !is_by_tracker || finding == NULL || finding->target == NULL || finding->current == NULL || after->reason[0] != '\0') {
+    if (!stops || !is_by_tracker || finding == NULL || finding->target == NULL || finding->current == NULL ||
+        after->reason[0] != '\0') {
         table_add_text(table, entry->why);
         return;
     }

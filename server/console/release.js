@@ -1,12 +1,13 @@
 // A rollout in brief: what it releases, its state and its steps. Many views show this.
 import {
   basisPointsOf, blamedType, buildVersion, isOpen, lacksApproval, moreTypes, openSuspicions, progressOf, realShareOf, serviceNamed, standingIn,
-  stepStateOf, targetOf, versionsOfType, waitsForApproval,
+  stepStateOf, targetOf, waitsForApproval,
 } from './cluster.js';
 import { h } from './dom.js';
 import { duration, percent, stepLength, worded, words } from './format.js';
 import { badge, chip, colourOf, row, standingColour, toneOf, versionNote } from './parts.js';
 import { to } from './route.js';
+import { versionsOfType } from './type_rollouts.js';
 
 /** The type that failed stands for all, or else the first one. @param {Rollout} rollout */
 export const mainType = rollout => rollout.actorTypes.find(type => type.actorType === blamedType(rollout)) ?? rollout.actorTypes[0];
@@ -18,27 +19,23 @@ export function coloursOf(rollout, { actorType, fromVersion = '' }) {
   return [rollout.fromBuild, rollout.targetBuild].map(build => service ? standingColour(standingIn(service, build?.key)) : 'plain');
 }
 
-/** The versions that stand beside the old and the new build. @param {Rollout} rollout @param {string} [type] Left out: those of most types. */
-function versionsBeside(rollout, type) {
-  const { service, fromBuild, targetBuild } = rollout;
-  if (!service || !type) return [fromBuild, targetBuild].map(buildVersion);
-  const { fromVersion: from, targetVersion: target } = versionsOfType(rollout, type) ?? {};
-  return [fromBuild && { ...fromBuild, version: from ?? '0' }, targetBuild && { ...targetBuild, version: target ?? '0' }].map(buildVersion);
-}
+/** The versions that most types of the old and of the new build have. @param {Rollout} rollout */
+const usualVersions = ({ fromBuild, targetBuild }) => [fromBuild, targetBuild].map(buildVersion);
 
 /**
  * Such as `a1b2c3d (2.4.0) to e4f5a6b (2.5.0)`.
  * @param {Rollout} rollout @param {Message<'RolloutType'>} type @param {string[]} colours @param {(string | undefined)[]} versions
  */
-export const fromTo = (rollout, type, colours, versions = versionsBeside(rollout)) => h('span', {},
+export const fromTo = (rollout, type, colours, versions = usualVersions(rollout)) => h('span', {},
   type.fromVersion ? [chip(colours[0], type.fromVersion), versionNote(versions[0]), ' to '] : 'new at ',
   chip(colours[1], targetOf(rollout, type.actorType)), versionNote(versions[1]));
 
 /** A release in one line. @param {Rollout} rollout @param {string} [name] of the type whose versions it shows */
 export function release(rollout, name) {
   const type = rollout.actorTypes.find(one => one.actorType === name) ?? mainType(rollout);
+  const versions = name && rollout.service ? versionsOfType(rollout, name) : usualVersions(rollout);
   return h('span.release', {}, h('a', { href: to('rollout', { number: rollout.number, type: name }) }, rollout.service ?? type.actorType),
-    ', ', fromTo(rollout, type, coloursOf(rollout, type), versionsBeside(rollout, name)), moreTypes(rollout));
+    ', ', fromTo(rollout, type, coloursOf(rollout, type), versions), moreTypes(rollout));
 }
 
 /**

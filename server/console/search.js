@@ -2,7 +2,7 @@
 //
 // The whole list decides what a word means:
 // - A name, if some item has it as a whole name. It then matches no longer name.
-// - A version, if it looks like `2.1`, or if some item has such a version. It belongs to the type that the search names before it.
+// - A version, if it looks like `2.1`, or if some item has such a version. It belongs to the type that the search names beside it.
 // - `TYPE=VERSION`, if some item has that type.
 // - Any other word matches a part of a name or of the text.
 import { getOrAdd, patternOf } from './format.js';
@@ -22,6 +22,7 @@ import { parameter } from './route.js';
  * @property {Test} [fitsText]
  * @property {Test} [fitsVersion] only a version has it
  * @property {'whole' | 'part'} [namesType] whether it is the name of a type, or a part of one
+ * @property {Word} [owner] the type of a version that is written as `TYPE=VERSION`
  */
 
 const VERSION = /^v?(\d+(?:\.\d+){0,3})([-+].+)?$/;
@@ -105,11 +106,14 @@ function readPairOrWord(word, subjects) {
   const [, type = '', version = ''] = /^(.+)=(.+)$/.exec(word) ?? [];
   const isType = equalTo(type);
   if (!VERSION.test(version) || !subjects.some(subject => hasType(subject, isType))) return [readWord(word, subjects)];
-  return [{ fitsName: isType, namesType: 'whole' }, { fitsName: () => false, fitsVersion: versionTest(version, subjects) }];
+
+  /** @type {Word} */
+  const owner = { fitsName: isType, namesType: 'whole' };
+  return [owner, { fitsName: () => false, fitsVersion: versionTest(version, subjects), owner }];
 }
 
 /**
- * The type that a version at this place belongs to: the last one before it, or else the first one after it.
+ * The type that a version at this place belongs to: the one before it, unless the search puts its first version before its first type.
  * A short word may be a part of a type by chance, so it counts only if the search has no whole type.
  * @param {Word[]} words @param {number} place
  */
@@ -117,7 +121,9 @@ function ownerAt(words, place) {
   const kind = words.some(word => word.namesType === 'whole') ? 'whole' : 'part';
   /** @param {Word} word */
   const isType = word => word.namesType === kind;
-  return words.slice(0, place).findLast(isType) ?? words.find(isType);
+  const [before, after] = [words.slice(0, place).findLast(isType), words.slice(place).find(isType)];
+  const versionsLead = words.findIndex(word => word.fitsVersion) < words.findIndex(isType);
+  return versionsLead ? after ?? before : before;
 }
 
 /** @param {Word} word @param {Word | undefined} owner the word with the type that a version belongs to @param {Subject} subject */
@@ -137,7 +143,7 @@ function matches({ fitsName, fitsText, fitsVersion }, owner, subject) {
 export function searchIn(items, subjectOf) {
   const subjects = isSearching() ? items.map(subjectOf) : [];
   const words = searchWords().flatMap(word => readPairOrWord(word, subjects));
-  const owners = words.map((_, place) => ownerAt(words, place));
+  const owners = words.map((word, place) => word.owner ?? ownerAt(words, place));
   /** @param {string} type */
   const isNamed = type => words.some(word => word.namesType && word.fitsName(type));
 

@@ -2,7 +2,7 @@
 import { ask } from './answers.js';
 import { inCluster, read } from './api.js';
 import { searchNames, services, servicesWith, versionOf } from './builds.js';
-import { crashList, derived, homedTypes, isAlive, isOpen, presentRollouts, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
+import { crashList, derived, homedTypes, isAlive, isOpen, siloNamed, silos, typeState, versions, versionsByType } from './cluster.js';
 import { h } from './dom.js';
 import { emptyList } from './empty.js';
 import { crashesOf } from './findings.js';
@@ -18,6 +18,7 @@ import { tiles } from './tiles.js';
 import { trafficCharts } from './traffic.js';
 import { homesCard } from './type_homes.js';
 import { askPolicy, modeText, policyCard } from './type_policy.js';
+import { presentRollouts } from './type_rollouts.js';
 
 const CALLERS_NAMED = 3; // in the headline
 const FEW = 10; // rows of a table at first

@@ -6,7 +6,6 @@
 #include "base/shell_word.h"
 #include "base/utf8.h"
 #include "rules/guard/endpoint.h"
-#include "rules/guard/finding.h"
 
 #define TOLERATE_FLAG "--tolerate-endpoint"
 

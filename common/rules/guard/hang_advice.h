@@ -2,7 +2,7 @@
 #ifndef QVT_RULES_GUARD_HANG_ADVICE_H
 #define QVT_RULES_GUARD_HANG_ADVICE_H
 
-#include "quark/version/v1/upgrade.aliases.h"
+#include "rules/guard/finding.h"
 
 enum { HANG_ADVICE_MAX = 1280 };
 

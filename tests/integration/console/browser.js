@@ -45,7 +45,9 @@ export async function act(page, name, fill) {
 }
 
 async function assertFits(page, name) {
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the window`);
+  const widest = await page.evaluate(() => document.documentElement.scrollWidth > innerWidth && [...document.querySelectorAll('body *')]
+    .findLast(element => element.getBoundingClientRect().right > innerWidth && !element.closest('.scroll *, .matrix *'))?.outerHTML);
+  assert.equal(widest, false, `${name} is wider than the window: ${widest}`);
 }
 
 /** In both themes: writes a screenshot to build/console, and lets axe judge the page. */
@@ -77,10 +79,21 @@ function findOutOfSight() {
     .map(element => element.outerHTML.slice(0, 200));
 }
 
+async function resize(page, size) {
+  await page.setViewportSize(size);
+  await page.evaluate(() => new Promise(resolve => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+}
+
+/** The page must fit a window of this width. */
+export async function inspectAtWidth(page, name, width) {
+  await resize(page, { ...WINDOW.viewport, width });
+  await assertFits(page, `${name} at ${width} px`);
+  await page.setViewportSize(WINDOW.viewport);
+}
+
 /** Writes a screenshot at the width of a phone. All that the page shows must be in sight. */
 export async function inspectOnPhone(page, name) {
-  await page.setViewportSize(PHONE);
-  await page.evaluate(() => new Promise(resolve => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+  await resize(page, PHONE);
   await page.screenshot({ path: join(ROOT, `build/console/${name}-phone.png`), fullPage: true, caret: 'initial' });
   await assertFits(page, name);
   assert.deepEqual(await page.evaluate(findOutOfSight), [], `${name} has parts out of sight`);

@@ -145,6 +145,18 @@ scenes({
     await textsAre(card(page, 'Open rollout').locator('.release'), ['Beta, 8.0.0 to 8.1.0 and 1 more type']);
   },
 
+  async 'the page of a type shows the rollout of a build that changes, adds or drops it'({ start, open }) {
+    const tracker = await startShop(start);
+    await tracker.register('old', { Kept: '1.0.0', Gone: '3.0.0' }, { service: 'shop', buildId: 'a' });
+    await tracker.register('new', { Kept: '1.1.0', New: '1.1.0' }, { service: 'shop', buildId: 'b' });
+    const page = await open(tracker);
+    const releases = { Kept: 'a (1.0.0) to b (1.1.0)', Gone: 'a (3.0.0) to b (without this type)', New: 'a (without this type) to b (1.1.0)' };
+    for (const [type, release] of Object.entries(releases)) {
+      await page.goto(`${tracker.url}#type?name=${type}`);
+      await textsAre(card(page, 'Open rollout').locator('.release'), [`shop, ${release}`]);
+    }
+  },
+
   async 'the list of callers names who gets a version that nobody asks for'({ start, open }) {
     const tracker = await start();
     tracker.run('qvtctl policy set --mode backward');

@@ -1,11 +1,11 @@
 // On a phone, all that a page shows is in sight, also with long names.
 import assert from 'node:assert/strict';
-import { card, inspect, inspectOnPhone, PHONE, press, scenes, see } from './browser.js';
+import { card, inspect, inspectAtWidth, inspectOnPhone, PHONE, press, scenes, see } from './browser.js';
 import { startRedis, until } from './tracker.js';
 
 const SERVICE = 'customer-order-fulfilment-and-invoicing-backend';
 const TYPE = 'Company.Commerce.Fulfilment.Grains.CustomerOrderFulfilmentGrain';
-const [OLD, NEW] = ['0123456789abcdef0123456789abcdef01234567', 'fedcba9876543210fedcba9876543210fedcba98'];
+const [OLD, NEW] = ['0123456789abcdef', 'fedcba9876543210'].map(digits => `${digits.repeat(4)}.shop.payments.${'x'.repeat(30)}`);
 const ZONE = 'australiasoutheast-availability-zone-3';
 const CALLER = 'storefront_checkout_and_payment_gateway_production_7d9f8b6c5d_x2x4q';
 const TICKET = `https://tickets.example/browse/${'ORDERS'.repeat(12)}?focusedCommentId=1234567890`;
@@ -54,6 +54,7 @@ scenes({
         for (const text of texts) await page.locator('main').getByText(text).filter({ visible: true }).first().waitFor();
         if (JUDGED_BY_AXE.test(view)) await inspect(page, name);
         await inspectOnPhone(page, name);
+        for (const width of [600, 800, 1024]) await inspectAtWidth(page, name, width);
       }
 
       await page.goto(`${tracker.url}#service?name=${SERVICE}`);

@@ -69,7 +69,8 @@ scenes({
     await searchAll(page, page.locator('.matrix tbody th'), {
       'OrderActor 2.1.0': ['wanted', 'hotfix'], 'OrderActor=2.1.0': ['wanted', 'hotfix'], '2.1.0 OrderActor': ['wanted', 'hotfix'],
       'orderactor=v2.1': ['wanted', 'hotfix', 'early'], 'OrderActor=2.1.0-rc.1': ['early'], 'OrderActor=2': ['wanted', 'hotfix', 'early', 'built', 'labeled'],
-      'OrderActor 2.1.0 Cart 1.4': ['wanted'], 'OrderActor=1.4.0 Cart=2.1.0': ['swapped'], 'OrderActor ue 2.1.0': [], 'OrderActor=9.0.0': [],
+      'OrderActor 2.1.0 Cart 1.4': ['wanted'], '2.1.0 OrderActor 1.4 Cart': ['wanted'], '2.1 OrderActor Cart=1.4 OrderActor=2': ['wanted'],
+      'OrderActor=1.4.0 Cart=2.1.0': ['swapped'], 'OrderActor ue 2.1.0': [], 'OrderActor=9.0.0': [],
       'release=2.1.0': ['labeled'], 'shop 2.1.0': ['built'], 'web 2.1.0': ['wrapped'], 'web 10.2.1.5': ['wrapped'],
     });
 

@@ -84,7 +84,7 @@ class Announce(redis_harness.TestCase):
 
         self.start_rollout("orders", "25%:approval,50%:approval,100%:1h")
         self.expect("of orders to new has started$", "waits for approval of step 1$")
-        for why in ("first", "second"):
+        for why in ("first", "first", "VERDICT_second"):
             self.steer("freeze", "orders", why)
             self.steer("resume", "orders")
             self.expect(f"is frozen: {why}$")
