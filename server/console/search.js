@@ -58,9 +58,9 @@ const hasVersion = ({ types = [], versions = [] }, test) => versions.some(test) 
 /**
  * Makes a test for the versions that begin with all parts of the word. But if the list has the version `2.1.0`, that word
  * does not mean `2.1.0-rc.1` or `2.1.0.5`. Build metadata, as in `2.1.0+abc`, makes no other version.
- * @param {string} word @param {Subject[]} subjects
+ * @param {string} word @param {Subject} list
  */
-function versionTest(word, subjects) {
+function versionTest(word, list) {
   const { all, written } = partsOf(word);
   /** @param {(string | number)[]} wanted @param {(string | number)[]} parts */
   const begins = (wanted, parts) => wanted.every((part, index) => part === parts[index]);
@@ -69,7 +69,7 @@ function versionTest(word, subjects) {
     const parts = partsOf(version).all;
     return begins(all, parts) && String(parts[all.length] ?? '+').startsWith('+');
   });
-  if (written >= NUMBERS_OF_WHOLE_VERSION && subjects.some(subject => hasVersion(subject, equals))) return equals;
+  if (written >= NUMBERS_OF_WHOLE_VERSION && hasVersion(list, equals)) return equals;
   return remembered(version => begins(all.slice(0, written), partsOf(version).all));
 }
 
@@ -79,15 +79,15 @@ const wholeWord = word => new RegExp(`(?<!\\w[.-]?)${patternOf(word)}(?![.-]?\\w
 /** @param {string} word */
 const equalTo = word => remembered(name => name === word);
 
-/** @param {string} word @param {Subject[]} subjects @returns {Word} */
-function readWord(word, subjects) {
+/** @param {string} word @param {Subject} list @returns {Word} */
+function readWord(word, list) {
   const equals = equalTo(word);
-  const isName = subjects.some(subject => hasName(subject, equals));
+  const isName = hasName(list, equals);
 
   if (VERSION.test(word)) {
     // `2` may be a zone and a version, and `10.2.1.5` an address and a version. In doubt, only a word with a dot is a version.
-    const fitsVersion = versionTest(word, subjects);
-    const isVersion = subjects.some(subject => hasVersion(subject, fitsVersion));
+    const fitsVersion = versionTest(word, list);
+    const isVersion = hasVersion(list, fitsVersion);
     if (isVersion === isName ? DOTTED_VERSION.test(word) : isVersion) return { fitsName: equals, fitsVersion };
   }
 
@@ -95,21 +95,21 @@ function readWord(word, subjects) {
   const fitsName = isName ? equals : remembered(name => name.includes(word));
   /** @type {Word} */
   const read = { fitsName, fitsText: (text = '') => pattern.test(text.toLowerCase()) };
-  return subjects.some(subject => hasType(subject, fitsName)) ? { ...read, namesType: isName ? 'whole' : 'part' } : read;
+  return hasType(list, fitsName) ? { ...read, namesType: isName ? 'whole' : 'part' } : read;
 }
 
 /**
  * Reads `TYPE=VERSION` as two words. A label looks alike, so the list must have the type.
- * @param {string} word @param {Subject[]} subjects @returns {Word[]}
+ * @param {string} word @param {Subject} list @returns {Word[]}
  */
-function readPairOrWord(word, subjects) {
+function readPairOrWord(word, list) {
   const [, type = '', version = ''] = /^(.+)=(.+)$/.exec(word) ?? [];
   const isType = equalTo(type);
-  if (!VERSION.test(version) || !subjects.some(subject => hasType(subject, isType))) return [readWord(word, subjects)];
+  if (!VERSION.test(version) || !hasType(list, isType)) return [readWord(word, list)];
 
   /** @type {Word} */
   const owner = { fitsName: isType, namesType: 'whole' };
-  return [owner, { fitsName: () => false, fitsVersion: versionTest(version, subjects), owner }];
+  return [owner, { fitsName: () => false, fitsVersion: versionTest(version, list), owner }];
 }
 
 /**
@@ -136,13 +136,21 @@ function matches({ fitsName, fitsText, fitsVersion }, owner, subject) {
   return hasVersion(subject, fitsVersion) || hasName(subject, fitsName);
 }
 
+/** All that the list has, as one subject. Many items may share one array of types. @param {Subject[]} subjects @returns {Subject} */
+const merged = subjects => ({
+  types: [...new Set(subjects.map(subject => subject.types))].flatMap(types => types ?? []),
+  names: subjects.flatMap(subject => subject.names ?? []),
+  versions: subjects.flatMap(subject => subject.versions ?? []),
+});
+
 /**
  * Applies the search of this view to a list. `typesAmong` returns the types that the search names, or all if it names none of them.
  * @template T @param {T[]} items @param {(item: T) => Subject} subjectOf
  */
 export function searchIn(items, subjectOf) {
   const subjects = isSearching() ? items.map(subjectOf) : [];
-  const words = searchWords().flatMap(word => readPairOrWord(word, subjects));
+  const list = merged(subjects);
+  const words = searchWords().flatMap(word => readPairOrWord(word, list));
   const owners = words.map((word, place) => word.owner ?? ownerAt(words, place));
   /** @param {string} type */
   const isNamed = type => words.some(word => word.namesType && word.fitsName(type));

@@ -1,9 +1,10 @@
 // The list of silos: which ones the search and the filters choose, and whether they may stop.
+import { signatureOf } from './build_key.js';
 import { buildNameOf, searchNames, services, versionOf } from './builds.js';
 import { derived, edition, hasLeft, isAlive, silos, statesOf, zoneOf } from './cluster.js';
 import { h } from './dom.js';
 import { emptyList } from './empty.js';
-import { byName, count, endpoint, endsWithKey, groupBy, number } from './format.js';
+import { byName, count, endpoint, endsWithKey, getOrAdd, groupBy, number } from './format.js';
 import { card, command, heading, legend, options, search } from './parts.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 import { labelNames, searchIn } from './search.js';
@@ -25,9 +26,12 @@ const allStates = distinct(statesOf);
 /** A silo of a service that names no version offers 0. A column of zeros would look like counts. @param {Silo} silo @param {string} type */
 const namesVersion = (silo, type) => versionOf(silo, type) && !(silo.service && versionOf(silo, type) === '0');
 
+/** @type {Map<string, import('./search.js').Subject['types']>} by the signature of a build */
+const typesOfBuilds = new Map();
+
 /** A type that is called after its service and names no version stands for the service, so the build is its version. @param {Silo} silo */
-const searchedTypes = silo => Object.entries(silo.actorTypeVersions).map(([type, { version }]) => (
-  { type, version: type === silo.service && !namesVersion(silo, type) ? silo.buildId : version }));
+const searchedTypes = silo => getOrAdd(typesOfBuilds, signatureOf(silo).build, () => Object.entries(silo.actorTypeVersions).map(([type, { version }]) => (
+  { type, version: type === silo.service && !namesVersion(silo, type) ? silo.buildId : version })));
 
 /** @param {{ silo: Silo, service: Service }} member @returns {import('./search.js').Subject} */
 const subjectOf = ({ silo, service }) => ({
