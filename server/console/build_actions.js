@@ -6,7 +6,7 @@ import { lastRolloutOfService } from './cluster.js';
 import { h } from './dom.js';
 import { count } from './format.js';
 import { buildLabel, checkbox, field, note, row, whenAnswered } from './parts.js';
-import { sentence } from './reach.js';
+import { advice, sentence } from './reach.js';
 import { showPreview } from './shares.js';
 
 /** @typedef {import('./builds.js').Service} Service */
@@ -22,17 +22,13 @@ const control = ({ name, types }, label, done, build = '') => ({
 /** @param {Service} service */
 const pathOf = service => ['services', service.name, 'builds'];
 
-/** The dialog may stay open for long, so this shows the build as it is now. @param {string} service @param {string} name */
-function describeBuild(service, name) {
-  const build = services().find(one => one.name === service)?.builds.find(one => one.name === name);
-  return build && row(buildLabel(build), note(`on ${count(build.silos.length, 'silo')}`));
-}
-
 /** Asks the tracker what the rejection would do. @param {string} service @param {string} build @param {boolean} gradually */
 function previewRejection(service, build, gradually) {
   const controlBuild = { service, action: 'BUILD_ACTION_REJECT', build, gradually, why: 'a preview' };
   /** @type {Answer<Message<'CheckChangeResponse'>>} */
   const answer = ask(controlBuild, () => send('POST', inCluster('change-check'), { controlBuild }));
+  if (answer.error) return h('p.notice.warn', {}, `There is no preview: ${advice(answer.error.message)}`);
+
   return whenAnswered(answer, preview => [
     preview.loads.every(load => load.name === build || !load.silos)
       && h('p.notice.bad', {}, 'No other build has a silo that can take the actors. The rejection moves none of them until you start one.'),
@@ -40,13 +36,19 @@ function previewRejection(service, build, gradually) {
   ]);
 }
 
+/** The dialog may stay open for long, so this shows the build as it is now. @param {string} service @param {string} name @param {boolean} gradually */
+function describeRejection(service, name, gradually) {
+  const build = services().find(one => one.name === service)?.builds.find(one => one.name === name);
+  if (!build) return h('p.notice.warn', {}, `The builds of ${service} have changed. Close this dialog, and look at them again.`);
+  return [row(buildLabel(build), note(`on ${count(build.silos.length, 'silo')}`)), previewRejection(service, name, gradually)];
+}
+
 /** @param {Service} service @param {string} build @returns {Action} */
 export const rejectBuild = (service, build) => ({
   ...control(service, 'Reject', 'the build is rejected', build), dangerous: true, needsWhy: true,
   effect: 'Its actors go to other builds. If it is current, the last proven build takes its place. The open rollout of a later build pauses.',
   fields: form => [
-    describeBuild(service.name, build),
-    previewRejection(service.name, build, form.has('gradually')),
+    describeRejection(service.name, build, form.has('gradually')),
     checkbox('gradually', 'Gradually: move only as many actors as the other silos can carry'),
   ],
   write: form => ({ method: 'POST', path: pathOf(service), body: { action: 'BUILD_ACTION_REJECT', build, gradually: form.has('gradually') },

@@ -44,14 +44,13 @@ scenes({
     assert.equal((await tracker.call('GET', 'actor-types/shop/rollout')).rollout.state, 'ROLLOUT_STATE_RUNNING');
   },
 
-  async 'the Reject dialog shows the build, and the shares that the rejection then gives'({ start, open, allow }) {
+  async 'the Reject dialog shows the build, and the shares that the rejection then gives'({ start, open }) {
     const tracker = await startShop(start);
     await deploy(tracker, 'old', '1.0.0', 4);
     await deploy(tracker, 'new', '1.1.0', 4);
     complete(tracker, 'shop');
     for (const n of [2, 3, 4]) await tracker.call('DELETE', `silos/old-${n}`);
     const page = await open(tracker, '#service?name=shop');
-    allow(/status of 400/); // a preview that arrives after the rejection
 
     await act(page, 'Reject: shop new', async dialog => {
       await see(dialog, /^new \(1\.1\.0\)current/);
@@ -89,6 +88,20 @@ scenes({
     await see(dialog, /^old \(1\.0\.0\)provenon 0 silos/);
     await see(dialog, /^100% of the actors of "shop" would belong to build new\./);
     assert.equal(await dialog.getByText('No other build').count(), 0);
+  },
+
+  async 'the Reject dialog says at once why the tracker would refuse'({ start, open, allow }) {
+    const tracker = await startShop(start);
+    for (const [buildId, schema] of [['old', 1], ['new', 2]]) {
+      const stateSchema = { readsMin: 1, readsMax: schema, writes: schema };
+      await tracker.register(buildId, { Order: { version: '1.0.0', stateSchema } }, { service: 'shop', buildId });
+    }
+    tracker.run('qvtctl rollout start shop new --one-way');
+    complete(tracker, 'shop');
+    allow(/status of 400/);
+    const page = await open(tracker, '#service?name=shop');
+    await press(page, 'Reject: shop new');
+    await see(page.getByRole('dialog'), /^There is no preview: no earlier proven build of "shop" can read the saved states/);
   },
 
   async 'Start canary offers the builds of a service, and the tracker takes the chosen one'({ start, open }) {

@@ -151,7 +151,7 @@ scenes({
     await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(matrix.scrollWidth, matrix.scrollHeight));
     await see(page.locator('[aria-rowindex="1001"]'), '1.49.');
     assert.ok(await page.locator('td').count() < 1500);
-    await page.locator('[type=search]').fill('silo-12');
+    await page.locator('[type=search]').fill('lo-12');
     await see(page, '11 of 1,000 silos');
     await page.locator('.matrix').evaluate(matrix => matrix.scrollTo(0, 0)); // axe takes a link that is scrolled away for a skip link
     await see(page.locator('thead'), 'Actor0');
