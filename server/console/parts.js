@@ -134,7 +134,7 @@ export function firstOf(label, items, atFirst = ROWS_AT_ONCE) {
   return { shown: items.slice(0, most), more };
 }
 
-/** On a phone, the cells of a row stand below each other, each with the name of its column. @param {string} column @param {Content} content */
+/** A narrow window has no row of headers, so it shows the name of the column in each cell. @param {string} column @param {Content} content */
 export const cell = (column, content) => h('td', { 'data-column': column }, content);
 
 /** @param {string} label @param {string[]} columns @param {Tag[]} rows */

@@ -2,7 +2,7 @@
 //
 // The whole list decides what a word means:
 // - A name, if some item has it as a whole name. It then matches no longer name.
-// - A version, if it looks like `2.1`, or if some item has such a version. It belongs to the type that the search names beside it.
+// - A version, if it looks like `2.1`, or if some item has such a version. If the search also names a type, only that type's version counts.
 // - `TYPE=VERSION`, if some item has that type.
 // - Any other word matches a part of a name or of the text.
 import { getOrAdd, patternOf } from './format.js';

@@ -63,7 +63,7 @@ function actorsLeft(rollout) {
     && h('div.notice.bad.headline', {}, h('h2', {}, `${percent(share)} of the ${worded(rollout, 'actors')} are still on ${rollout.targetVersion}`));
 }
 
-/** The tracker's warnings are about the present, so a rollout that a later one has followed gets them only after a rollback. @param {Rollout} rollout */
+/** The tracker's warnings describe the present. So the page of an earlier rollout shows them only if it was rolled back. @param {Rollout} rollout */
 const notices = rollout => warningNotices([
   ...isOpen(rollout) ? suspicionsOf(rollout) : [],
   ...isLast(rollout) || isStopped(rollout) ? warningsOf(rollout).map(sentence) : [],
